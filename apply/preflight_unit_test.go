@@ -43,8 +43,8 @@ func TestPreflight(t *testing.T) {
 		"moves are denied":  {movesUnread(state.CauseUnauthorized), "unsupported"},
 		"moves are unread":  {movesUnread(state.CauseError), ""},
 		"old brokers":       {func(f *Fixture) { f.Stub.Old = true }, "unsupported"},
-		"missing right": {
-			func(f *Fixture) { f.Stub.Missing = []state.Right{{Operation: state.OpAlter}} }, "missing_rights",
+		"missing permission": {
+			func(f *Fixture) { f.Stub.Missing = []state.Permission{{Operation: state.OpAlter}} }, "missing_rights",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -68,7 +68,7 @@ func TestPreflight(t *testing.T) {
 func TestPreflightAsksOnlyForWhatIsStillNeeded(t *testing.T) {
 	f := NewFixture(t, "1")
 	f.Stub.Old = true
-	f.Stub.Missing = []state.Right{{Operation: state.OpAlter}}
+	f.Stub.Missing = []state.Permission{{Operation: state.OpAlter}}
 	f.MinISRHolds["orders"] = &plans.TemporaryMinISR{Value: 2, Before: 3} // already in effect
 	p := preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f))}
 	require.NoError(t, p.check())

@@ -64,7 +64,7 @@ func TestWhatAClustersAuthorizerAllowsAPlanToDo(t *testing.T) {
 			hcl: absent + denied, live: &state.Access{}, codes: "no_authorizer", changes: "",
 		},
 		"a grant without an authorizer": {hcl: granted, live: &state.Access{}, codes: "no_authorizer", changes: ""},
-		"no rights, without an authorizer": {
+		"no permissions, without an authorizer": {
 			hcl: `principal "User:app" {}`, live: &state.Access{}, codes: "no_authorizer", changes: "",
 		},
 	} {

@@ -59,7 +59,7 @@ func TestOnlyAGuessedUserCanLeaveWithConsent(t *testing.T) {
 	for name, c := range map[string]struct{ login, user, block, consent, want string }{
 		"a review":                      {"reader", anyUser, "absent_principal", "", isGuess},
 		"a review with consent":         {"reader", anyUser, "absent_principal", consent, allowed},
-		"a review of fewer rights":      {"reader", anyUser, "principal", consent, allowed},
+		"a review of fewer permissions": {"reader", anyUser, "principal", consent, allowed},
 		"a review of a plain name":      {"reader", plainName, "principal", consent, isKnown},
 		"the user's own job":            {"old", anyUser, "principal", consent, isKnown},
 		"its successor's job":           {"new", anyUser, "absent_principal", "", ""},

@@ -546,7 +546,7 @@ func TestAnOverrideStaysIfTheInheritedMinISRIsTooHigh(t *testing.T) {
 	}
 }
 
-func TestOnlyAMissingRightIsBlamedOnRights(t *testing.T) {
+func TestOnlyAMissingPermissionIsBlamedOnPermissions(t *testing.T) {
 	for cause, want := range map[state.Cause]struct{ topic, configs string }{
 		state.CauseUnauthorized: {"No permission to describe", "Grant ballast's principal DescribeConfigs"},
 		state.CauseTimeout:      {"Cannot read topic", "try again"},

@@ -233,7 +233,7 @@ var impliedBy = map[Operation][]Operation{
 	OpDescribeConfigs: {OpAlterConfigs},
 }
 
-// includes reports whether the right to do op also gives the right to do the other operation.
+// includes reports whether the permission to do op also gives the permission to do the other operation.
 func (op Operation) includes(other Operation) bool {
 	return op == other || op == OpAll || slices.Contains(impliedBy[other], op)
 }
@@ -249,7 +249,7 @@ func (a ACL) IsPartOf(other ACL) bool {
 	return !a.Deny && other.Allows(a.Operation, a.Resource) && other.Matches(a.Attempt())
 }
 
-// admins returns the principals that an ACL allows to change ACLs. It ignores the rules that deny that right.
+// admins returns the principals that an ACL allows to change ACLs. It ignores the rules that deny that permission.
 func (a *Access) admins() []string {
 	var admins []string
 	for _, acl := range a.ACLs {

@@ -188,7 +188,7 @@ func (a *Access) VitalPrincipals() []string {
 	if a == nil {
 		return nil
 	}
-	// Brokers need ClusterAction to replicate, so any principal with that right may be a broker.
+	// Brokers need ClusterAction to replicate, so any principal with that permission may be a broker.
 	brokers := NewAuthorizer(a.ACLs).On(WholeCluster).Principals(OpClusterAction)
 	return lists.SortedUnique(append(brokers, a.OwnPrincipals()...))
 }

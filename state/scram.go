@@ -16,8 +16,8 @@ var ScramCredentials = &ValueKind{
 	Noun:        "SCRAM credentials",
 	Keys:        []ValueKey{{Name: ScramSHA256, Type: TypeInt}, {Name: ScramSHA512, Type: TypeInt}},
 	APIs:        []API{{Key: 50, Name: "DescribeUserScramCredentials"}, {Key: 51, Name: "AlterUserScramCredentials"}},
-	ToRead:      Right{Operation: OpDescribe},
-	ToWrite:     Right{Operation: OpAlter},
+	ToRead:      Permission{Operation: OpDescribe},
+	ToWrite:     Permission{Operation: OpAlter},
 	PrincipalOf: func(name string) string { return name },
 }
 

@@ -68,7 +68,7 @@ type Cause string
 
 // The causes of a refusal.
 const (
-	// CauseUnauthorized means that a right is missing.
+	// CauseUnauthorized means that a permission is missing.
 	CauseUnauthorized Cause = "unauthorized"
 	// CauseRejected means that the cluster does not accept this kind of request.
 	CauseRejected Cause = "rejected"
@@ -106,7 +106,7 @@ func CauseOf(err error) Cause {
 	case lacksResponse:
 		return noResponse.Cause
 	case isAny(kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed),
-		errors.As(err, new(*MissingRightError)):
+		errors.As(err, new(*MissingPermissionError)):
 		return CauseUnauthorized
 	case isAny(ErrClosedOnRequest, kerr.UnsupportedVersion, kerr.PolicyViolation, kerr.InvalidRequest):
 		return CauseRejected
@@ -194,32 +194,32 @@ type partInfo struct {
 	// belongsTo says what Unread.Name names: "topic", "broker" or "group". It is "" for a part of the whole cluster.
 	// For example, offsets are requested from each leader, so PartOffsets belongs to a broker.
 	belongsTo string
-	// needs is the right that the read requires. A right without Topic and Group is on the cluster. For a part of one
-	// topic or group, Unread.MissingRight replaces Wildcard with the name of that topic or group.
-	needs Right
+	// needs is the permission that the read requires. A permission without Topic and Group is on the cluster. For a part
+	// of one topic or group, Unread.MissingPermission replaces Wildcard with the name of that topic or group.
+	needs Permission
 }
 
 var parts = map[Part]partInfo{
-	PartTopic:         {"the partitions", "topic", Right{Operation: OpDescribe, Topic: Wildcard}},
-	PartTopicList:     {"the list of all topics", "", Right{Operation: OpDescribe, Topic: Wildcard}},
-	PartTopicConfig:   {"the configs", "topic", Right{Operation: OpDescribeConfigs, Topic: Wildcard}},
-	PartBrokerConfig:  {"the configs", "broker", Right{Operation: OpDescribeConfigs}},
-	PartLogDirs:       {"the log dirs", "broker", Right{Operation: OpDescribe}},
-	PartReplicas:      {"all replicas", "broker", Right{Operation: OpDescribe, Topic: Wildcard}},
-	PartReassignments: {"the moves in progress", "", Right{Operation: OpDescribe}},
-	PartMetadata:      {"the current metadata", "broker", Right{}},
-	PartFencedBrokers: {"which brokers are down", "", Right{Operation: OpDescribe}},
-	PartELR:           {"the eligible leader replicas", "topic", Right{Operation: OpDescribe, Topic: Wildcard}},
-	PartGroups:        {"the consumer groups", "broker", Right{Operation: OpDescribe}},
-	PartGroupMembers:  {"the members", "group", Right{Operation: OpDescribe, Group: Wildcard}},
-	PartGroupOffsets:  {"the offsets", "group", Right{Operation: OpDescribe, Group: Wildcard}},
-	PartOffsets:       {"the offsets", "broker", Right{Operation: OpDescribe, Topic: Wildcard}},
-	PartACLs:          {"the ACLs", "", Right{Operation: OpDescribe}},
-	PartQuorum:        {"the KRaft quorum", "", Right{Operation: OpDescribe}},
-	PartValidation:    {"which changes the brokers accept", "", Right{}},
-	PartJournal:       {"the journal", "", Right{}},
-	PartLock:          {"the journal's lock", "", Right{}},
-	PartPlan:          {"the plan of the unfinished apply", "", Right{}},
+	PartTopic:         {"the partitions", "topic", Permission{Operation: OpDescribe, Topic: Wildcard}},
+	PartTopicList:     {"the list of all topics", "", Permission{Operation: OpDescribe, Topic: Wildcard}},
+	PartTopicConfig:   {"the configs", "topic", Permission{Operation: OpDescribeConfigs, Topic: Wildcard}},
+	PartBrokerConfig:  {"the configs", "broker", Permission{Operation: OpDescribeConfigs}},
+	PartLogDirs:       {"the log dirs", "broker", Permission{Operation: OpDescribe}},
+	PartReplicas:      {"all replicas", "broker", Permission{Operation: OpDescribe, Topic: Wildcard}},
+	PartReassignments: {"the moves in progress", "", Permission{Operation: OpDescribe}},
+	PartMetadata:      {"the current metadata", "broker", Permission{}},
+	PartFencedBrokers: {"which brokers are down", "", Permission{Operation: OpDescribe}},
+	PartELR:           {"the eligible leader replicas", "topic", Permission{Operation: OpDescribe, Topic: Wildcard}},
+	PartGroups:        {"the consumer groups", "broker", Permission{Operation: OpDescribe}},
+	PartGroupMembers:  {"the members", "group", Permission{Operation: OpDescribe, Group: Wildcard}},
+	PartGroupOffsets:  {"the offsets", "group", Permission{Operation: OpDescribe, Group: Wildcard}},
+	PartOffsets:       {"the offsets", "broker", Permission{Operation: OpDescribe, Topic: Wildcard}},
+	PartACLs:          {"the ACLs", "", Permission{Operation: OpDescribe}},
+	PartQuorum:        {"the KRaft quorum", "", Permission{Operation: OpDescribe}},
+	PartValidation:    {"which changes the brokers accept", "", Permission{}},
+	PartJournal:       {"the journal", "", Permission{}},
+	PartLock:          {"the journal's lock", "", Permission{}},
+	PartPlan:          {"the plan of the unfinished apply", "", Permission{}},
 }
 
 // info describes a part. It returns the zero partInfo for a part that only a newer version of ballast knows.
@@ -273,9 +273,9 @@ func NewUnread(what Part, name string, err error) Unread {
 // reasonFor returns the text for u.Reason. It needs only u.What, u.Name and u.Cause.
 func (u Unread) reasonFor(err error) string {
 	if kafkaErr, hasErrorCode := errors.AsType[*Error](err); hasErrorCode {
-		if right, lacksRight := u.MissingRight(); lacksRight {
+		if permission, lacksPermission := u.MissingPermission(); lacksPermission {
 			// The broker's message is left out, since it can be a dump of the request.
-			return fmt.Sprintf("%s: needs %s on the %s", kafkaErr.Name, right.Operation, right.kind())
+			return fmt.Sprintf("%s: needs %s on the %s", kafkaErr.Name, permission.Operation, permission.kind())
 		}
 		if u.Cause == CauseDown && kafkaErr.Message != "" {
 			return kafkaErr.Message // The message is enough, such as "broker 3 is not alive".
@@ -287,17 +287,17 @@ func (u Unread) reasonFor(err error) string {
 	return err.Error()
 }
 
-// MissingRight returns the right that the read lacked. It returns false if the read failed for
+// MissingPermission returns the permission that the read lacked. It returns false if the read failed for
 // another reason.
-func (u Unread) MissingRight() (Right, bool) {
-	right := u.What.info().needs
+func (u Unread) MissingPermission() (Permission, bool) {
+	permission := u.What.info().needs
 	switch u.What.Of() {
 	case "topic":
-		right.Topic = u.Name
+		permission.Topic = u.Name
 	case "group":
-		right.Group = u.Name
+		permission.Group = u.Name
 	}
-	return right, u.Cause == CauseUnauthorized && right.Operation != ""
+	return permission, u.Cause == CauseUnauthorized && permission.Operation != ""
 }
 
 // Broker returns the broker whose part is unread. It returns false if the part does not belong to a

@@ -14,7 +14,7 @@ func refusal(kind *kerr.Error, message string) error {
 }
 
 func TestAFailedReadKeepsItsCauseAndSaysWhatIsMissing(t *testing.T) {
-	noRight := &MissingRightError{Subject: "the journal", Right: Right{Operation: OpRead, Group: "g"}}
+	noPermission := &MissingPermissionError{Subject: "the journal", Permission: Permission{Operation: OpRead, Group: "g"}}
 	silence := errors.New("no response")
 	for _, c := range []struct {
 		what   Part
@@ -52,7 +52,7 @@ func TestAFailedReadKeepsItsCauseAndSaysWhatIsMissing(t *testing.T) {
 			cause:  CauseUnauthorized,
 			reason: "TOPIC_AUTHORIZATION_FAILED (29): no",
 		},
-		{what: PartGroupOffsets, err: noRight, cause: CauseUnauthorized, reason: noRight.Error()},
+		{what: PartGroupOffsets, err: noPermission, cause: CauseUnauthorized, reason: noPermission.Error()},
 		{
 			what:   PartLogDirs,
 			err:    refusal(kerr.PolicyViolation, "no"),
@@ -161,14 +161,14 @@ func TestAHostedClusterDoesNotOfferWhatItDeniesToEverybody(t *testing.T) {
 	}
 }
 
-func TestARightNamesItsResource(t *testing.T) {
-	for right, want := range map[Right][2]string{
+func TestAPermissionNamesItsResource(t *testing.T) {
+	for permission, want := range map[Permission][2]string{
 		{Operation: OpAlter}:            {"Alter on the cluster", "Alter on the cluster"},
 		{Operation: OpRead, Topic: "t"}: {`Read on topic "t"`, `Read on topic "*"`},
 		{Operation: OpRead, Group: "g"}: {`Read on group "g"`, `Read on group "*"`},
 	} {
-		t.Run(fmt.Sprint(right), func(t *testing.T) {
-			assert.Equal(t, want, [2]string{right.String(), right.OnAll().String()})
+		t.Run(fmt.Sprint(permission), func(t *testing.T) {
+			assert.Equal(t, want, [2]string{permission.String(), permission.OnAll().String()})
 		})
 	}
 }

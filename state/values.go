@@ -31,8 +31,8 @@ type ValueKind struct {
 
 	// APIs are the requests that the kind needs and that some clusters lack.
 	APIs []API
-	// ToRead and ToWrite are the rights that are needed to read and to change the values.
-	ToRead, ToWrite Right
+	// ToRead and ToWrite are the permissions that are needed to read and to change the values.
+	ToRead, ToWrite Permission
 	// PrincipalOf returns the principal that the named entity belongs to, or "". It can be nil.
 	PrincipalOf func(name string) string
 	// SelectorsOf returns the values of the Selectors for the named entity, or nil if a label is enough. For the quota
@@ -144,7 +144,7 @@ type ValueSet struct {
 	NotOffered bool `json:"not_offered,omitempty"`
 	// Unreadable says why the values could not be read. It is "" if they were read.
 	Unreadable string `json:"unreadable,omitempty"`
-	// Denied means that the values are unreadable because a right is missing.
+	// Denied means that the values are unreadable because a permission is missing.
 	Denied bool `json:"denied,omitempty"`
 	// Reader is the credential with which the values were read. It is set only for ScramCredentials, and only if the
 	// client has logged in with SCRAM.

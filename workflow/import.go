@@ -392,7 +392,7 @@ func (ws *workspace) newClusterBlock(id string, hosted bool) *config.Cluster {
 }
 
 // whyHosted returns the reason to believe that the cluster places replicas itself, as hosted services do, or
-// "". A principal that only lacks the right to move replicas is no such reason.
+// "". A principal that only lacks the permission to move replicas is no such reason.
 func (ws *workspace) whyHosted(ctx context.Context, snap *state.Snapshot) (string, error) {
 	moves, _ := snap.FindUnread(state.PartReassignments, "")
 	switch {
@@ -420,7 +420,7 @@ func (ws *workspace) warnOfHosted(why string) {
 	if why != "" {
 		ws.show(warning("", "The new cluster block has place_replicas = false",
 			"%s\nWith that line, ballast plans no moves, drains or elections. "+
-				"If you run the brokers yourself and only a right is missing, remove it.", why))
+				"If you run the brokers yourself and only a permission is missing, remove it.", why))
 	}
 }
 
@@ -443,7 +443,7 @@ func preventsImport(u state.Unread) bool {
 }
 
 // checkUnreadForImport warns of the parts of the cluster that could not be read. It returns an error if such a part
-// prevents the import, or if a missing right hides all topics.
+// prevents the import, or if a missing permission hides all topics.
 func (ws *workspace) checkUnreadForImport(ctx context.Context, snap *state.Snapshot) error {
 	unread := snap.UnexpectedUnread()
 	missing := lists.Filter(unread, preventsImport)
@@ -467,12 +467,12 @@ func (ws *workspace) noVisibleTopicError(ctx context.Context) error {
 		principal = ws.Client.PrincipalForGrants(ctx)
 	}
 	advice := "Kafka hides the topics on which it lacks Describe. " +
-		"Nothing was written. To import all, grant it these rights:"
-	onAllTopics, onCluster := state.Right{Topic: state.Wildcard}, state.Right{}
-	for _, right := range []state.Right{onAllTopics, onCluster} {
+		"Nothing was written. To import all, grant it these permissions:"
+	onAllTopics, onCluster := state.Permission{Topic: state.Wildcard}, state.Permission{}
+	for _, permission := range []state.Permission{onAllTopics, onCluster} {
 		for _, operation := range []state.Operation{state.OpDescribe, state.OpDescribeConfigs} {
-			right.Operation = operation
-			advice += "\n  " + right.GrantCommand(principal)
+			permission.Operation = operation
+			advice += "\n  " + permission.GrantCommand(principal)
 		}
 	}
 	return diag.Fail("ballast's principal cannot see any topic", "%s", advice)

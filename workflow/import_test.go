@@ -80,11 +80,11 @@ func TestWhichImportsAreRefused(t *testing.T) {
 		"the quotas timed out": {
 			snap: with(snapshotOf("a"), state.Quotas.Part(), state.CauseTimeout), want: "Cannot read the quotas",
 		},
-		"the ACLs are denied":          {snap: with(snapshotOf("a"), state.PartACLs, state.CauseUnauthorized)},
-		"an old snapshot has no cause": {snap: with(snapshotOf("a"), state.PartACLs, "")},
-		"an unneeded part timed out":   {snap: with(snapshotOf("a"), state.PartQuorum, state.CauseTimeout)},
-		"a right hides some topics":    {snap: with(snapshotOf("a"), state.PartTopicList, state.CauseUnauthorized)},
-		"a right hides all of them": {
+		"the ACLs are denied":            {snap: with(snapshotOf("a"), state.PartACLs, state.CauseUnauthorized)},
+		"an old snapshot has no cause":   {snap: with(snapshotOf("a"), state.PartACLs, "")},
+		"an unneeded part timed out":     {snap: with(snapshotOf("a"), state.PartQuorum, state.CauseTimeout)},
+		"a permission hides some topics": {snap: with(snapshotOf("a"), state.PartTopicList, state.CauseUnauthorized)},
+		"a permission hides all of them": {
 			snap: with(snapshotOf(), state.PartTopicList, state.CauseUnauthorized), want: "cannot see any topic",
 		},
 	} {

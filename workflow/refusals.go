@@ -21,7 +21,7 @@ import (
 )
 
 // This file finds out before any write whether a plan would be refused. Brokers validate its requests without
-// carrying them out, and package apply checks things such as rights.
+// carrying them out, and package apply checks things such as permissions.
 
 // refusalsOf returns, for each topic, why the brokers would refuse to create it, add its partitions or change
 // its configs. Only the brokers know their policies (create.topic.policy.class.name) and their vendor's rules.
@@ -72,7 +72,8 @@ func (seen observation) acceptedWithoutAssignments(
 
 // refusedPlaceholders returns the dead brokers that Kafka would refuse in the replica list of a repair in part. Before
 // Kafka 4.0, no read shows that a broker is unregistered, and no version shows the cordon of a dead one. Kafka cannot
-// validate a reassignment, but checks the list of a new topic in the same way. That needs the right to create topics.
+// validate a reassignment, but checks the list of a new topic in the same way. That needs the permission to create
+// topics.
 func (seen observation) refusedPlaceholders(ctx context.Context, p *plans.Plan) []state.BrokerID {
 	if seen.client == nil || !p.LeavesLostReplicas() {
 		return nil
@@ -212,7 +213,7 @@ func isRefusalTemporary(snap *state.Snapshot, change *plans.Change) bool {
 	})
 }
 
-// refusalByApply returns the reason why apply would refuse a plan on this cluster, such as a missing right.
+// refusalByApply returns the reason why apply would refuse a plan on this cluster, such as a missing permission.
 // It returns nil if there is none, or if the check itself fails. Apply repeats the check before its first write.
 func refusalByApply(ctx context.Context, ws *workspace, snap *state.Snapshot, p *plans.Plan) []diag.Diagnostic {
 	if p.Empty() {

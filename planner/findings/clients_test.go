@@ -185,10 +185,10 @@ func TestWhichSignsSuggestProducers(t *testing.T) {
 		"records in tiered storage": {
 			topic: topicWith("remote.storage.enable true", empty), want: "Its traffic was not measured",
 		},
-		"the right to write": {
+		"the permission to write": {
 			topicWith("", idle), []state.ACL{acl("User:w", state.OpWrite, "a")}, `Allowed to write by its name or a prefix: "User:w". If producers`,
 		},
-		"that right and a wildcard": {
+		"that permission and a wildcard": {
 			topicWith("", idle), []state.ACL{acl("User:w", state.OpWrite, "a"), acl("User:w", state.OpWrite, "*")}, `"User:w"`,
 		},
 	} {

@@ -282,7 +282,7 @@ func (index spellingIndex) correct(written string) string {
 }
 
 // misspeltQuotasAndLogins reports the declared quotas that probably limit no client, and the logins that probably lack
-// their rights, because their principal is misspelt.
+// their permissions, because their principal is misspelt.
 func misspeltQuotasAndLogins(c *cluster) (found []Finding) {
 	namesPrincipal := func(b config.ValueBlock) bool { return b.Principal() != "" && len(b.Values) > 0 }
 	blocks := lists.Filter(c.config.Values, namesPrincipal)
@@ -293,7 +293,7 @@ func misspeltQuotasAndLogins(c *cluster) (found []Finding) {
 	for _, b := range blocks {
 		meant, summary := spellings.correct(b.Principal()), "The %s probably limits no client"
 		if b.IsLogin() {
-			summary = "The %s probably lacks its rights"
+			summary = "The %s probably lacks its permissions"
 		}
 		// A login can share its name with the CN of a certificate, so only its case counts.
 		if meant != b.Principal() && (!b.IsLogin() || strings.EqualFold(meant, b.Principal())) {

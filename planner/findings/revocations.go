@@ -15,7 +15,7 @@ import (
 
 // revokedInUse names the consumer groups and the producers that lose their access to a topic. Kafka does not say
 // which principal a client uses, so the rule assumes the principal whose ACLs fit the client best.
-// TestAccessOnRealKafka tests what clients can do without each right.
+// TestAccessOnRealKafka tests what clients can do without each permission.
 func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 	grants, revocations := plans.ChangedACLs(changes)
 	if !takesAccess(grants, revocations) {
@@ -72,7 +72,7 @@ func (l accessLoss) finding(c *cluster, changes []plans.AccessChange, topic stri
 }
 
 // lossesOfConsumers returns a loss for each principal whose consumer groups can no longer read a topic. A consumer
-// needs the right to read both the topic and its group.
+// needs the permission to read both the topic and its group.
 func lossesOfConsumers(before, after *state.Authorizer, t *state.Topic, u Users) (losses []accessLoss) {
 	topic := state.Resource{Kind: state.OnTopic, Name: t.Name}
 	lockedOutGroups := map[string][]Group{} // The keys are principals.
@@ -159,10 +159,10 @@ func transactionalPrincipals(acls []state.ACL) []string {
 }
 
 // lockedOutPrincipal guesses the principal of a client that needs an operation on all of the given
-// resources. It returns that principal if it loses the right, and "" otherwise. Pass the resource that says most about
-// the client last, because later resources weigh more in the guess.
+// resources. It returns that principal if it loses the permission, and "" otherwise. Pass the resource that says most
+// about the client last, because later resources weigh more in the guess.
 //
-// If another principal fits the client equally well and keeps the right, the client may be using that principal,
+// If another principal fits the client equally well and keeps the permission, the client may be using that principal,
 // so the result is "".
 func lockedOutPrincipal(before, after *state.Authorizer, op state.Operation, resources ...state.Resource) string {
 	named := func(r state.Resource) []string { return before.On(r).NamedPrincipals(op) }
@@ -181,18 +181,18 @@ func lockedOutPrincipal(before, after *state.Authorizer, op state.Operation, res
 func lockedOutByFit(
 	fit map[string]int, before, after *state.Authorizer, op state.Operation, resources []state.Resource,
 ) string {
-	hasRight := func(acls *state.Authorizer, principal string) bool {
+	hasPermission := func(acls *state.Authorizer, principal string) bool {
 		return lists.All(resources, func(r state.Resource) bool { return acls.For(principal, r).Allow(principal, op) })
 	}
-	hadRight := func(principal string) bool { return hasRight(before, principal) }
-	candidates := lists.Filter(slices.Sorted(maps.Keys(fit)), hadRight)
+	hadPermission := func(principal string) bool { return hasPermission(before, principal) }
+	candidates := lists.Filter(slices.Sorted(maps.Keys(fit)), hadPermission)
 	if len(candidates) == 0 {
 		return ""
 	}
 	likeliest := slices.MaxFunc(candidates, func(a, b string) int { return fit[a] - fit[b] })
 	bestFitting := lists.Filter(candidates, func(principal string) bool { return fit[principal] == fit[likeliest] })
-	keepsRight := func(principal string) bool { return hasRight(after, principal) }
-	if slices.ContainsFunc(bestFitting, keepsRight) {
+	keepsPermission := func(principal string) bool { return hasPermission(after, principal) }
+	if slices.ContainsFunc(bestFitting, keepsPermission) {
 		return ""
 	}
 	return likeliest
@@ -200,8 +200,8 @@ func lockedOutByFit(
 
 // fitByPrincipal scores how well each principal fits a client that needs an operation on the given resources.
 //
-// A principal gets points for each resource for which namedOn lists it. If it only has the right, it is in the result
-// with 0 points. Later resources weigh more: for a topic and a group, naming the group counts more.
+// A principal gets points for each resource for which namedOn lists it. If it only has the permission, it is in the
+// result with 0 points. Later resources weigh more: for a topic and a group, naming the group counts more.
 func fitByPrincipal(
 	acls *state.Authorizer, op state.Operation, resources []state.Resource, namedOn func(state.Resource) []string,
 ) map[string]int {

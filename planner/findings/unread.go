@@ -107,11 +107,11 @@ func WhyUnread(same ...state.Unread) string {
 	const shownReasons = 6
 	reasons := lists.SortedUnique(lists.Map(same, func(u state.Unread) string { return u.Reason }))
 	advice := same[0].Cause.Advice()
-	if right, isMissing := same[0].MissingRight(); isMissing {
+	if permission, isMissing := same[0].MissingPermission(); isMissing {
 		if len(same) > 1 {
-			right = right.OnAll()
+			permission = permission.OnAll()
 		}
-		advice = "Grant it:\n  " + right.GrantCommand("")
+		advice = "Grant it:\n  " + permission.GrantCommand("")
 	}
 	return phrase.Safe(strings.TrimSpace(phrase.Lines(reasons, shownReasons) + "\n" + advice))
 }

@@ -126,7 +126,7 @@ func TestUnreadPartsWithDifferentCausesGetTheirOwnWarnings(t *testing.T) {
 	}
 }
 
-func TestTheRightForSeveralUnreadTopicsIsGrantedOnAll(t *testing.T) {
+func TestThePermissionForSeveralUnreadTopicsIsGrantedOnAll(t *testing.T) {
 	a := state.Unread{What: state.PartTopicConfig, Name: "orders", Cause: state.CauseUnauthorized}
 	b := state.Unread{What: state.PartTopicConfig, Name: "fares", Cause: state.CauseUnauthorized}
 	assert.Contains(t, findings.WhyUnread(a), "orders")

@@ -123,9 +123,9 @@ func TestEachSignOfUseIsEnoughToWarnOfADeletion(t *testing.T) {
 			want: `Consumer groups: "e" (1 record behind), "a"` + behind + `, "b"` + behind + `, "c"` + behind + `, "d"` +
 				behind + " and 1 more.",
 		},
-		"the right to write": {acls: []state.ACL{acl("User:w", state.OpWrite, "a")}, want: `Allowed to write by its name or a prefix: "User:w".`},
-		"the right to read":  {acls: []state.ACL{acl("User:r", state.OpRead, "a")}, want: `Allowed to read by its name or a prefix: "User:r".`},
-		"two with the right to read": {
+		"the permission to write": {acls: []state.ACL{acl("User:w", state.OpWrite, "a")}, want: `Allowed to write by its name or a prefix: "User:w".`},
+		"the permission to read":  {acls: []state.ACL{acl("User:r", state.OpRead, "a")}, want: `Allowed to read by its name or a prefix: "User:r".`},
+		"two with the permission to read": {
 			acls: []state.ACL{acl("User:r", state.OpRead, "a"), acl("User:s", state.OpRead, "a")},
 			want: `Allowed to read by its name or a prefix: "User:r", "User:s".`,
 		},

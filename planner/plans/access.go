@@ -82,8 +82,8 @@ type ACLChange struct {
 }
 
 // Needs reports whether c must wait until first has succeeded. In the wrong order, a client would briefly gain a
-// right that neither the old nor the new configuration gives it, or lose a right that both give it. A grant never
-// waits for a revocation.
+// permission that neither the old nor the new configuration gives it, or lose a permission that both give it. A grant
+// never waits for a revocation.
 //
 // Use Needs before leaving a change out of a plan: if first is left out, every c that needs it must be left out too.
 // The order of the steps within a plan does not depend on Needs. It comes from the broader rule in aclStep.

@@ -19,7 +19,7 @@ func WhyACLsCannotChange(live *state.Access) (code, summary, advice string) {
 				"If you have several clusters, use the `clusters` attribute of these blocks to exclude this cluster."
 	case live.Unreadable != "":
 		return "acls_unreadable", "The ACLs could not be read: " + live.Unreadable,
-			"Check the rights of ballast's principal, or remove the principal blocks."
+			"Check the permissions of ballast's principal, or remove the principal blocks."
 	}
 	return "", "", ""
 }
@@ -111,24 +111,24 @@ func (t *AccessTransition) Cause(r state.Resource) *AccessChange {
 	return t.changeOf[t.changed.On(r)[0]]
 }
 
-// lostRight is an attempt that may work before a plan, and may fail after it.
-type lostRight struct {
+// lostPermission is an attempt that may work before a plan, and may fail after it.
+type lostPermission struct {
 	state.Attempt
 	resource state.Resource
-	// cause is the ACL whose grant or revocation removes the right.
+	// cause is the ACL whose grant or revocation removes the permission.
 	cause state.ACL
 }
 
-// lostRights returns the rights that a principal loses on a resource. It tries each operation from each of hostsToTry.
-// A lost right appears once for each changed ACL that causes the loss. isOpen says whether to assume that everyone can
-// use a resource without ACLs.
+// lostPermissions returns the permissions that a principal loses on a resource. It tries each operation from each of
+// hostsToTry. A lost permission appears once for each changed ACL that causes the loss. isOpen says whether to assume
+// that everyone can use a resource without ACLs.
 //
-// In doubt, a right counts as lost. Before the plan, an attempt may work unless the ACLs deny it. After the plan, it is
-// safe only if an ALLOW certainly covers it. So revoking the last ALLOW is a loss even with isOpen, because the
+// In doubt, a permission counts as lost. Before the plan, an attempt may work unless the ACLs deny it. After the plan,
+// it is safe only if an ALLOW certainly covers it. So revoking the last ALLOW is a loss even with isOpen, because the
 // resource may not really be open.
-func (t *AccessTransition) lostRights(
+func (t *AccessTransition) lostPermissions(
 	principal string, r state.Resource, isOpen bool, operations ...state.Operation,
-) (lost []lostRight) {
+) (lost []lostPermission) {
 	before, after, wasUnprotected := t.Before.For(principal, r), t.After.For(principal, r), !t.Before.Protects(r)
 	for _, host := range t.hostsToTry(principal, r) {
 		certainAfter := certainFor(host, after)
@@ -140,7 +140,7 @@ func (t *AccessTransition) lostRights(
 				continue
 			}
 			for _, acl := range t.causesOfLoss(try, r, isOpen) {
-				lost = append(lost, lostRight{Attempt: try, resource: r, cause: acl})
+				lost = append(lost, lostPermission{Attempt: try, resource: r, cause: acl})
 			}
 		}
 	}
@@ -187,20 +187,21 @@ func certainFor(host string, acls state.ResourceACLs) state.ResourceACLs {
 	})
 }
 
-// isSideEffectOfFirstACL reports whether the right is lost to an ACL that does not match the attempt. Only the first
-// ACL of a resource has that effect. For example, the first ALLOW for User:app on a topic shuts out everybody else.
-func (l lostRight) isSideEffectOfFirstACL() bool { return !l.cause.Matches(l.Attempt) }
+// isSideEffectOfFirstACL reports whether the permission is lost to an ACL that does not match the attempt. Only the
+// first ACL of a resource has that effect. For example, the first ALLOW for User:app on a topic shuts out everybody
+// else.
+func (l lostPermission) isSideEffectOfFirstACL() bool { return !l.cause.Matches(l.Attempt) }
 
 // sentence describes the loss for somebody, such as "ballast". It has no final full stop.
-func (l lostRight) sentence(who string) string {
-	right := state.ACL{Resource: l.resource, Operation: l.Operation, Host: l.Host}
+func (l lostPermission) sentence(who string) string {
+	permission := state.ACL{Resource: l.resource, Operation: l.Operation, Host: l.Host}
 	switch {
 	case l.isSideEffectOfFirstACL():
-		return fmt.Sprintf("Once %s has its first ACL, %s loses %s", l.resource.Words(), who, right)
+		return fmt.Sprintf("Once %s has its first ACL, %s loses %s", l.resource.Words(), who, permission)
 	case l.cause.Deny:
-		return fmt.Sprintf("With %s for %q, %s loses %s", l.cause, l.cause.Principal, who, right)
-	case l.cause.String() == right.String(): // String leaves out the principal.
-		return fmt.Sprintf("This plan revokes %s from %s", right, who)
+		return fmt.Sprintf("With %s for %q, %s loses %s", l.cause, l.cause.Principal, who, permission)
+	case l.cause.String() == permission.String(): // String leaves out the principal.
+		return fmt.Sprintf("This plan revokes %s from %s", permission, who)
 	}
-	return fmt.Sprintf("Without %s for %q, %s loses %s", l.cause, l.cause.Principal, who, right)
+	return fmt.Sprintf("Without %s for %q, %s loses %s", l.cause, l.cause.Principal, who, permission)
 }

@@ -17,5 +17,5 @@
 //   - consistency.go refuses a document that contradicts itself.
 //   - staleness.go finds out whether the cluster has changed since the plan was made.
 //   - data_loss.go finds the changes that delete records, and consent.go checks that the configuration allows them.
-//   - lockout.go finds changes of ACLs that would take rights from the brokers or from ballast itself.
+//   - lockout.go finds changes of ACLs that would take permissions from the brokers or from ballast itself.
 package plans

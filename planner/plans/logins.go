@@ -100,7 +100,7 @@ func LoginLockouts(p *Plan, live *state.Snapshot, login config.Cluster) (found [
 		case live.Access == nil, !live.Access.Authorizer:
 		case c.IsNew && slices.ContainsFunc(powers, func(op state.Operation) bool { return onCluster.Allow(c.Name, op) }):
 			found = append(found, c.lockout(diag.SeverityWarning,
-				fmt.Sprintf("The first password of %q has the rights of a broker or an administrator", c.Name),
+				fmt.Sprintf("The first password of %q has the permissions of a broker or an administrator", c.Name),
 				"Whoever has that password can change the whole cluster. Check that this user needs one."))
 		case !c.EndsPassword():
 		case live.Access.Unreadable != "":

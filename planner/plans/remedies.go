@@ -146,8 +146,9 @@ func RemoveACLCommand(acl state.ACL) phrase.Command {
 		"--operation", string(acl.Operation))
 }
 
-// RevokeClusterRight returns the remedy that takes a right on the cluster from a principal that may be a broker.
-func RevokeClusterRight(acl state.ACL) diag.Remedy {
+// RevokeClusterPermission returns the remedy that takes a permission on the cluster from a principal that may be a
+// broker.
+func RevokeClusterPermission(acl state.ACL) diag.Remedy {
 	remedy := diag.Remedy{Purpose: "To undo it if no broker or job logs in as this principal"}
 	remedy.Command = RemoveACLCommand(acl)
 	if acl.Principal == state.AnyUser {

@@ -98,8 +98,8 @@ func TestReadsAvoidBrokersThatAreBehind(t *testing.T) {
 		"all are late": {
 			lags: []time.Duration{stuck, 20 * time.Second, 50 * time.Second}, least: 20 * time.Second, most: 25 * time.Second,
 		},
-		"no right to describe":  {lags: []time.Duration{stuck, stuck}, faults: faults{denied}, most: time.Second},
-		"the log does not grow": {faults: faults{sendingEpoch(always(5000)), endingAt(always(5000))}, most: 2 * time.Second},
+		"no permission to describe": {lags: []time.Duration{stuck, stuck}, faults: faults{denied}, most: time.Second},
+		"the log does not grow":     {faults: faults{sendingEpoch(always(5000)), endingAt(always(5000))}, most: 2 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withLags(t, c.lags, c.faults, func(late lateCluster) {

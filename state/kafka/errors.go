@@ -73,8 +73,8 @@ func orEmpty(s *string) string {
 	return *s
 }
 
-// lacksRight reports whether Kafka refused a request because a right is missing.
-func lacksRight(err error) bool { return state.CauseOf(err) == state.CauseUnauthorized }
+// lacksPermission reports whether Kafka refused a request because a permission is missing.
+func lacksPermission(err error) bool { return state.CauseOf(err) == state.CauseUnauthorized }
 
 // isAny reports whether an error matches any of the given errors.
 func isAny(err error, kinds []error) bool {

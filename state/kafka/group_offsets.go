@@ -19,8 +19,8 @@ import (
 func (c *Client) committedOffsets(
 	ctx context.Context, s *state.Snapshot,
 ) (map[state.TopicPartition]map[string]int64, []state.Unread) {
-	// Without Describe on the cluster, Kafka lists only some of the groups, and does not say so. So check the right.
-	missing, err := c.MissingRights(ctx, []state.Right{{Operation: state.OpDescribe}})
+	// Without Describe on the cluster, Kafka lists only some of the groups, and does not say so. So check the permission.
+	missing, err := c.MissingPermissions(ctx, []state.Permission{{Operation: state.OpDescribe}})
 	if len(missing) > 0 {
 		err = kafkaError(kerr.ClusterAuthorizationFailed.Code, nil)
 	}

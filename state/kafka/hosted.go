@@ -87,10 +87,10 @@ func inferMoves(s *state.Snapshot) {
 }
 
 // ReassignmentDenial finds out whether the cluster denies reassignments regardless of the client's
-// rights. There are three outcomes:
+// permissions. There are three outcomes:
 //   - denial is set: the cluster does deny them, and denial is its refusal.
 //   - err is set: the check itself has failed.
-//   - Both are nil: the cluster accepts reassignments, or the client may really lack the right.
+//   - Both are nil: the cluster accepts reassignments, or the client may really lack the permission.
 //
 // Kafka cannot validate a reassignment without starting it, so ReassignmentDenial
 // sends an empty request, which changes nothing.
@@ -105,11 +105,11 @@ func (c *Client) ReassignmentDenial(ctx context.Context) (denial, err error) {
 	if !state.CauseOf(failure).IsDenial() {
 		return nil, failure // The check itself has failed.
 	}
-	if !lacksRight(failure) {
-		return failure, nil // The denial has nothing to do with rights.
+	if !lacksPermission(failure) {
+		return failure, nil // The denial has nothing to do with permissions.
 	}
-	// The cluster claims that a right is missing. Apache Kafka needs only Alter on the cluster. If the client has that
-	// right, the cluster denies reassignments regardless of rights.
+	// The cluster claims that a permission is missing. Apache Kafka needs only Alter on the cluster. If the client has
+	// that permission, the cluster denies reassignments regardless of permissions.
 	hasAlter, err := c.isKnownToHaveClusterAlter(ctx)
 	if err != nil {
 		return nil, err
@@ -117,11 +117,11 @@ func (c *Client) ReassignmentDenial(ctx context.Context) (denial, err error) {
 	if hasAlter {
 		return failure, nil
 	}
-	return nil, nil // The right may really be missing.
+	return nil, nil // The permission may really be missing.
 }
 
-// isKnownToHaveClusterAlter reports whether the cluster lists Alter among the client's rights on the cluster. If the
-// cluster refuses or omits that list, the result is false, without an error.
+// isKnownToHaveClusterAlter reports whether the cluster lists Alter among the client's permissions on the cluster. If
+// the cluster refuses or omits that list, the result is false, without an error.
 func (c *Client) isKnownToHaveClusterAlter(ctx context.Context) (bool, error) {
 	allowed, err := c.clusterOperations(ctx)
 	if err != nil && !state.CauseOf(err).IsDenial() {

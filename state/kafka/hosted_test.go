@@ -101,17 +101,17 @@ func TestPrincipalsAreReadAsTheyWereGranted(t *testing.T) {
 	}
 }
 
-func TestReassignmentsAreDeniedToEverybodyOnlyIfTheRightDoesNotHelp(t *testing.T) {
+func TestReassignmentsAreDeniedToEverybodyOnlyIfThePermissionDoesNotHelp(t *testing.T) {
 	unauthorized := refuse(kmsg.AlterPartitionAssignments, kerr.ClusterAuthorizationFailed)
 	for name, c := range map[string]struct {
 		faults          faults
 		denied, unknown bool
 	}{
-		"with the right":           {faults: faults{unauthorized, allowOnCluster(kmsg.ACLOperationAlter)}, denied: true},
-		"without the right":        {faults: faults{unauthorized, allowOnCluster(kmsg.ACLOperationDescribe)}},
-		"rights are not reported":  {faults: faults{unauthorized, closeAt(kmsg.DescribeCluster)}},
-		"no response about rights": {faults: faults{unauthorized, hang(kmsg.DescribeCluster)}, unknown: true},
-		"no response at all":       {faults: faults{hang(kmsg.AlterPartitionAssignments)}, unknown: true},
+		"with the permission":           {faults: faults{unauthorized, allowOnCluster(kmsg.ACLOperationAlter)}, denied: true},
+		"without the permission":        {faults: faults{unauthorized, allowOnCluster(kmsg.ACLOperationDescribe)}},
+		"permissions are not reported":  {faults: faults{unauthorized, closeAt(kmsg.DescribeCluster)}},
+		"no response about permissions": {faults: faults{unauthorized, hang(kmsg.DescribeCluster)}, unknown: true},
+		"no response at all":            {faults: faults{hang(kmsg.AlterPartitionAssignments)}, unknown: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFaults(t, c.faults, func(t *testing.T, _ networked, client *kafka.Client) {
@@ -164,7 +164,7 @@ func TestACLsThatCannotBeReadAreNotAMissingAuthorizer(t *testing.T) {
 	}{
 		"no authorizer":   {fault: refuse(kmsg.DescribeACLs, kerr.SecurityDisabled)},
 		"no such request": {fault: refuse(kmsg.DescribeACLs, kerr.UnsupportedVersion)},
-		"no right": {
+		"no permission": {
 			fault: refuse(kmsg.DescribeACLs, kerr.ClusterAuthorizationFailed), authorizer: true, unread: true,
 		},
 		"names are not offered": {fault: byName(refuse(kmsg.DescribeACLs, kerr.InvalidRequest)), authorizer: true, acls: 1},

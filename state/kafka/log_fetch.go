@@ -57,8 +57,8 @@ func (l *Log) retryAtLeader(
 		isOverdue := time.Since(began) >= 2*l.client.opts.Timeout
 		holdsLock := l.lock != nil
 		switch {
-		case lacksRight(err):
-			return nil, l.missingRight(ctx, state.Right{Operation: state.OpRead, Topic: l.opts.Topic})
+		case lacksPermission(err):
+			return nil, l.missingPermission(ctx, state.Permission{Operation: state.OpRead, Topic: l.opts.Topic})
 		case hasNonRetriableCode || errors.Is(err, connection.ErrClientClosed):
 			return nil, fmt.Errorf("reading the journal's topic %q: %w", l.opts.Topic, err)
 		case isOverdue:

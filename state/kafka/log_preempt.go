@@ -7,8 +7,8 @@ import (
 	"ballast/internal/waits"
 )
 
-// To ask the lock's holder to stop, a command joins the lock's group with claim.Preempts set. This needs no more rights
-// than the lock itself. The request ends when the command's process ends.
+// To ask the lock's holder to stop, a command joins the lock's group with claim.Preempts set. This needs no more
+// permissions than the lock itself. The request ends when the command's process ends.
 
 // Preempt is like Lock, but if another run holds the lock, it also asks that run to stop. The request stays active
 // until a later call gets the lock, or until Close. Meanwhile, no other run can get the lock with Lock. Preempt returns

@@ -265,7 +265,7 @@ func (c *Client) liveBrokers(ctx context.Context) (live []state.BrokerID, contro
 }
 
 // addTopic adds one topic of a metadata response to a snapshot. It leaves out a topic that does not
-// exist. A topic that the client has no right to describe is listed as unread.
+// exist. A topic that the client has no permission to describe is listed as unread.
 //
 // known has the partitions of an earlier snapshot, by topic. If they are unchanged, both snapshots share them.
 func addTopic(s *state.Snapshot, t *kmsg.MetadataResponseTopic, known map[string][]state.Partition) (err error) {

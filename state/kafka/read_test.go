@@ -183,8 +183,8 @@ func TestEligibleLeadersThatCannotBeReadAreUnknown(t *testing.T) {
 // Without Describe on the cluster, ListGroups leaves out groups and returns no error.
 func TestCommittedOffsetsAreUnknownIfGroupsCanBeHidden(t *testing.T) {
 	s := start(t, topics([]string{"a"}, 1))
-	noRights := func(r kmsg.Response) { r.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations = 0 }
-	s.InjectFault(sandbox.Fault{Key: kmsg.DescribeCluster.Int16(), Rewrite: noRights})
+	noPermissions := func(r kmsg.Response) { r.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations = 0 }
+	s.InjectFault(sandbox.Fault{Key: kmsg.DescribeCluster.Int16(), Rewrite: noPermissions})
 	snap := s.Snapshot()
 	require.NoError(t, connect(t, s).AddOffsets(t.Context(), snap))
 	assert.Nil(t, snap.Topics[0].Partitions[0].Offsets.Committed)

@@ -173,7 +173,8 @@ func brokerResources(brokers []state.Broker) []state.ConfigResource {
 }
 
 // addLogDirs adds the brokers' log dirs and the sizes of partitions to the snapshot. Besides failed reads, it reports
-// hidden topics, which the client has no right to describe. Metadata leaves such topics out, but log dirs show them.
+// hidden topics, which the client has no permission to describe. Metadata leaves such topics out, but log dirs show
+// them.
 //
 // If isPartial is set, the snapshot has only some of the cluster's topics, and brokers are asked only about those.
 func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot, isPartial bool) []state.Unread {
@@ -192,7 +193,7 @@ func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot, isPartial bo
 	if anyResponded && askedAboutAll {
 		return append(unread, c.findHiddenTopics(ctx, s, onlyOnDisk)...)
 	}
-	// Without such a response, test whether the client has the right to describe every topic.
+	// Without such a response, test whether the client has the permission to describe every topic.
 	return append(unread, c.unreadTopicList(ctx)...)
 }
 

@@ -30,14 +30,14 @@ type Trial struct {
 // cluster's policy, and for each new topic that the controller already has.
 //
 // A topic that is missing from the result is not proven valid, because validation needs the same
-// rights as the change itself. noResponse is set if a request got no response in time. All
+// permissions as the change itself. noResponse is set if a request got no response in time. All
 // requests together must end within Options.Timeout.
 func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string]error, noResponse error) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
 	refusals = map[string]error{}
 	noteOutcome := func(topic string, err error) {
-		// A plan can create a topic that exists, if the brokers are behind or ballast has no right to describe it.
+		// A plan can create a topic that exists, if the brokers are behind or ballast has no permission to describe it.
 		topicExists := errors.Is(err, kerr.TopicAlreadyExists)
 		if isRefusal(err) || topicExists {
 			refusals[topic] = err
@@ -63,7 +63,7 @@ func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string
 }
 
 // isRefusal reports whether the cluster refused an item because of its content, and not because of
-// a missing right or a temporary problem. UNKNOWN_SERVER_ERROR counts, because that is Kafka's response
+// a missing permission or a temporary problem. UNKNOWN_SERVER_ERROR counts, because that is Kafka's response
 // if a policy throws anything but a PolicyViolationException.
 func isRefusal(err error) bool {
 	return isAny(err, []error{

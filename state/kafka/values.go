@@ -34,8 +34,9 @@ var valueRequests = map[*state.ValueKind]struct {
 // AddValues reads the plain values of the given kinds into a snapshot. If a read fails, the kind's state.ValueSet says
 // why. AddValues returns an error only if ctx has ended.
 //
-// A cluster may not offer a kind, or the client may lack the right to read it. That matters only to a configuration
-// that declares such values, so these two failures are not added to the snapshot's Unread list. All others are.
+// A cluster may not offer a kind, or the client may lack the permission to read it. That matters only to a
+// configuration that declares such values, so these two failures are not added to the snapshot's Unread list. All
+// others are.
 func (c *Client) AddValues(ctx context.Context, s *state.Snapshot, kinds []*state.ValueKind) error {
 	s.Values = map[string]*state.ValueSet{}
 	for _, kind := range kinds {
@@ -97,7 +98,7 @@ func (c *Client) AlterValues(ctx context.Context, alters []state.AlterValues) ([
 // ValueRefusals lets Kafka validate changes without making them. It returns Kafka's error for each change that is
 // invalid or against the cluster's policy. noResponse is set if a validation got no response.
 //
-// All other errors, such as a missing right, are dropped. So a change without a refusal is not proven valid.
+// All other errors, such as a missing permission, are dropped. So a change without a refusal is not proven valid.
 func (c *Client) ValueRefusals(
 	ctx context.Context, alters []state.AlterValues,
 ) (refusals map[state.Entity]error, noResponse error) {

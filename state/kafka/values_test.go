@@ -64,10 +64,10 @@ func TestValidationTellsARefusalFromNoResponseAndWritesNothing(t *testing.T) {
 		fault               func(kmsg.Key) sandbox.Fault
 		refused, noResponse bool
 	}{
-		"valid":       {fault: func(key kmsg.Key) sandbox.Fault { return sandbox.Fault{Key: key.Int16()} }},
-		"invalid":     {fault: func(key kmsg.Key) sandbox.Fault { return refuse(key, kerr.PolicyViolation) }, refused: true},
-		"no right":    {fault: func(key kmsg.Key) sandbox.Fault { return refuse(key, kerr.ClusterAuthorizationFailed) }},
-		"no response": {fault: hang, noResponse: true},
+		"valid":         {fault: func(key kmsg.Key) sandbox.Fault { return sandbox.Fault{Key: key.Int16()} }},
+		"invalid":       {fault: func(key kmsg.Key) sandbox.Fault { return refuse(key, kerr.PolicyViolation) }, refused: true},
+		"no permission": {fault: func(key kmsg.Key) sandbox.Fault { return refuse(key, kerr.ClusterAuthorizationFailed) }},
+		"no response":   {fault: hang, noResponse: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFaults(t, faults{c.fault(kmsg.CreateTopics), c.fault(kmsg.IncrementalAlterConfigs)},

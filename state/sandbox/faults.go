@@ -122,9 +122,9 @@ func (f *Fault) addEffect(later *Fault) {
 }
 
 func (f *Fault) matches(broker state.BrokerID, r received) bool {
-	rightKey := f.Key == r.key || f.Key == AnyKey
+	matchesKey := f.Key == r.key || f.Key == AnyKey
 	usedUp := f.Times > 0 && f.hits >= f.Times
-	if !rightKey || !f.selectsBroker(broker) || usedUp {
+	if !matchesKey || !f.selectsBroker(broker) || usedUp {
 		return false
 	}
 	return f.Only == nil || f.Only(r.request)

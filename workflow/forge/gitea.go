@@ -14,7 +14,7 @@ type gitea struct{ github }
 
 func newGitea(s settings) gitea {
 	g := gitea{newGitHub(s)}
-	g.rights = "the scopes write:issue, read:repository and read:user"
+	g.permissions = "the scopes write:issue, read:repository and read:user"
 	return g
 }
 

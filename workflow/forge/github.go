@@ -18,8 +18,8 @@ type github struct {
 }
 
 func newGitHub(s settings) github {
-	const rights = "the permission pull-requests: write"
-	return github{server{s.url, "Authorization", "Bearer " + s.token, rights}, s.repository}
+	const permissions = "the permission pull-requests: write"
+	return github{server{s.url, "Authorization", "Bearer " + s.token, permissions}, s.repository}
 }
 
 type githubUser struct {

@@ -22,8 +22,8 @@ type gitlab struct {
 }
 
 func newGitLab(s settings) gitlab {
-	const rights = "the role Reporter and the scope api"
-	return gitlab{server{s.url, "Private-Token", s.token, rights}, s.repository, s.branch}
+	const permissions = "the role Reporter and the scope api"
+	return gitlab{server{s.url, "Private-Token", s.token, permissions}, s.repository, s.branch}
 }
 
 type gitlabUser struct {

@@ -38,8 +38,8 @@ type server struct {
 	url string
 	// header is the name of the header that carries the credentials.
 	header, credentials string
-	// rights says what the token needs, as in "the scope api".
-	rights string
+	// permissions says what the token needs, as in "the scope api".
+	permissions string
 }
 
 // requestError is a request that has failed. Of the response, it quotes only what server.reason returns.
@@ -146,7 +146,7 @@ func (s server) refused(request *http.Request, response *http.Response) error {
 		e.status = http.StatusTooManyRequests
 	}
 	reason := s.reason(response)
-	advice := "Check the repository's name (BALLAST_FORGE_REPOSITORY), and that the token has " + s.rights
+	advice := "Check the repository's name (BALLAST_FORGE_REPOSITORY), and that the token has " + s.permissions
 	switch {
 	case e.status < http.StatusBadRequest:
 		advice = "The token does not follow this redirect. " +
@@ -157,7 +157,7 @@ func (s server) refused(request *http.Request, response *http.Response) error {
 		advice = "The token has reached its rate limit"
 	case e.status >= http.StatusInternalServerError:
 		advice = "Check the state of that server"
-	case strings.Contains(reason, " locked"): // Its status is the same as for a token without rights.
+	case strings.Contains(reason, " locked"): // Its status is the same as for a token without permissions.
 		advice = "Unlock the conversation"
 	}
 	status := fmt.Sprint(response.StatusCode, " ", http.StatusText(response.StatusCode))

@@ -100,7 +100,7 @@ func writeCluster(body *hclwrite.Body, c config.Cluster, s *state.Snapshot) {
 	}
 	if c.Hosted {
 		body.AppendNewline()
-		const why = "# The cluster lacks or denies reassignments. If only a right is missing, remove this line.\n"
+		const why = "# The cluster lacks or denies reassignments. If only a permission is missing, remove this line.\n"
 		body.AppendUnstructuredTokens(hclwrite.Tokens{{Type: hclsyntax.TokenComment, Bytes: []byte(why)}})
 		body.SetAttributeValue("place_replicas", cty.False)
 	}

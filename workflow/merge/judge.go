@@ -337,7 +337,7 @@ func (c *change) judgeRevocation(now plans.OwnValue, head *declarations, live *s
 	switch {
 	case now == plans.Absent && c.hasLeftImpliedACLs(live.Access):
 		c.verdict = writes
-	case head.implies(c.acl()): // Another declared ACL gives the same right, so this one can stay.
+	case head.implies(c.acl()): // Another declared ACL gives the same permission, so this one can stay.
 		c.verdict = done
 		c.isImplied = now == plans.Present
 	default:

@@ -439,11 +439,11 @@ func TestAnAbsentPrincipalCanKeepQuotasThatAreUnreadable(t *testing.T) {
 		quotas        state.ValueSet
 		hosted, keeps bool
 	}{
-		"there are none":        {},
-		"the read fails":        {quotas: state.ValueSet{Unreadable: "timeout"}, keeps: true},
-		"a right is missing":    {quotas: state.ValueSet{Unreadable: "no", Denied: true}, keeps: true},
-		"a service denies them": {quotas: state.ValueSet{Unreadable: "no", Denied: true}, hosted: true},
-		"they are not offered":  {quotas: state.ValueSet{Unreadable: "no", NotOffered: true}},
+		"there are none":          {},
+		"the read fails":          {quotas: state.ValueSet{Unreadable: "timeout"}, keeps: true},
+		"a permission is missing": {quotas: state.ValueSet{Unreadable: "no", Denied: true}, keeps: true},
+		"a service denies them":   {quotas: state.ValueSet{Unreadable: "no", Denied: true}, hosted: true},
+		"they are not offered":    {quotas: state.ValueSet{Unreadable: "no", NotOffered: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := versionOf(t, `absent_principal "User:app" {}`, config.Part{})

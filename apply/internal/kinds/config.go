@@ -46,8 +46,8 @@ func (*SetConfig) Info() step.Info {
 	}
 }
 
-func (*SetConfig) Rights(s *plans.Step) []state.Right {
-	return []state.Right{{Operation: state.OpAlterConfigs, Topic: s.Topic}}
+func (*SetConfig) Permissions(s *plans.Step) []state.Permission {
+	return []state.Permission{{Operation: state.OpAlterConfigs, Topic: s.Topic}}
 }
 
 func (*SetConfig) Destroys(s *plans.Step) bool {
@@ -195,7 +195,7 @@ func (k *SetConfig) Gate(t *step.Task) *event.Blocker {
 	isAfterUnknown := after == 0
 	if isAfterUnknown && slices.ContainsFunc(k.job.Initial.Unread, isDenied) {
 		blocker := health.MinISRUnknown(t.Topic)
-		blocker.Lasting = true // Waiting does not help: ballast lacks the right to read the inherited value.
+		blocker.Lasting = true // Waiting does not help: ballast lacks the permission to read the inherited value.
 		return blocker
 	}
 	return k.health.PlannedMinISRGate(t.Topic, before, after)
@@ -212,7 +212,7 @@ func (k *SetConfig) minISRAfter(topic string, change *plans.StepConfig) int {
 	expected := k.job.Changes[topic].Changed(change.Name).After
 	isInheritedUnknown := inherited == 0
 	if isInheritedUnknown && expected != nil {
-		// The planner can know the default even without the right to read broker configs, by inferring it from other
+		// The planner can know the default even without the permission to read broker configs, by inferring it from other
 		// topics.
 		return topicconfig.IntValue(*expected)
 	}

@@ -43,8 +43,8 @@ func (*Cordon) Info() step.Info {
 	}
 }
 
-func (*Cordon) Rights(*plans.Step) []state.Right {
-	return []state.Right{{Operation: state.OpAlterConfigs}}
+func (*Cordon) Permissions(*plans.Step) []state.Permission {
+	return []state.Permission{{Operation: state.OpAlterConfigs}}
 }
 
 func cordonKey(t *step.Task) temporary.Key {

@@ -47,8 +47,8 @@ func (*CreateTopic) Info() step.Info {
 	}
 }
 
-func (*CreateTopic) Rights(s *plans.Step) []state.Right {
-	return []state.Right{{Operation: state.OpCreate, Topic: s.Topic}}
+func (*CreateTopic) Permissions(s *plans.Step) []state.Permission {
+	return []state.Permission{{Operation: state.OpCreate, Topic: s.Topic}}
 }
 
 func (k *CreateTopic) Read(tasks []*step.Task) (err error) {

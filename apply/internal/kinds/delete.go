@@ -39,8 +39,8 @@ func (*DeleteTopic) Info() step.Info {
 	}
 }
 
-func (*DeleteTopic) Rights(s *plans.Step) []state.Right {
-	return []state.Right{{Operation: state.OpDelete, Topic: s.Topic}}
+func (*DeleteTopic) Permissions(s *plans.Step) []state.Permission {
+	return []state.Permission{{Operation: state.OpDelete, Topic: s.Topic}}
 }
 
 func (k *DeleteTopic) Check(t *step.Task) step.Observation {

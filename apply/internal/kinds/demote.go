@@ -61,12 +61,12 @@ func (k *Demote) Tasks(steps []*plans.Step) []*step.Task {
 	return k.tasks
 }
 
-func (k *Demote) Rights(s *plans.Step) []state.Right {
+func (k *Demote) Permissions(s *plans.Step) []state.Permission {
 	mayLiftCordon := slices.ContainsFunc(k.cordons.liftable, s.Reorders)
 	if mayLiftCordon { // A cordon is a broker config.
-		return []state.Right{{Operation: state.OpAlter}, {Operation: state.OpAlterConfigs}}
+		return []state.Permission{{Operation: state.OpAlter}, {Operation: state.OpAlterConfigs}}
 	}
-	return []state.Right{{Operation: state.OpAlter}}
+	return []state.Permission{{Operation: state.OpAlter}}
 }
 
 // Check completes a task once the old replica order is gone, and the right broker leads. The right leader alone is not

@@ -47,8 +47,8 @@ func (*ElectLeaders) Info() step.Info {
 
 func (*ElectLeaders) Tasks(steps []*plans.Step) []*step.Task { return step.PartitionTasks(steps) }
 
-func (*ElectLeaders) Rights(*plans.Step) []state.Right {
-	return []state.Right{{Operation: state.OpAlter}}
+func (*ElectLeaders) Permissions(*plans.Step) []state.Permission {
+	return []state.Permission{{Operation: state.OpAlter}}
 }
 
 func (k *ElectLeaders) Check(t *step.Task) step.Observation {

@@ -39,8 +39,8 @@ func (*AddPartitions) Info() step.Info {
 	}
 }
 
-func (*AddPartitions) Rights(s *plans.Step) []state.Right {
-	return []state.Right{{Operation: state.OpAlter, Topic: s.Topic}}
+func (*AddPartitions) Permissions(s *plans.Step) []state.Permission {
+	return []state.Permission{{Operation: state.OpAlter, Topic: s.Topic}}
 }
 
 func (k *AddPartitions) Check(t *step.Task) step.Observation {

@@ -61,9 +61,9 @@ func (k *SetValues) change(s *plans.Step) *plans.ValueChange {
 	return k.job.Plan.ValueChangeAt(s.Address)
 }
 
-func (k *SetValues) Rights(s *plans.Step) []state.Right {
+func (k *SetValues) Permissions(s *plans.Step) []state.Permission {
 	kind := k.change(s).Kind()
-	return []state.Right{kind.ToRead, kind.ToWrite}
+	return []state.Permission{kind.ToRead, kind.ToWrite}
 }
 
 // withValues returns a copy of a snapshot whose Values are read from the cluster now. Those Values have only the kinds

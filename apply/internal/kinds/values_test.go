@@ -126,7 +126,7 @@ func TestADefaultChangesOnlyIfItIsReadableAndDeletesNoMoreThanAgreed(t *testing.
 			reads: []state.ValueSet{{NotOffered: true}}, refusal: "unsupported", unconsented: "cannot be read",
 		},
 		"it is denied": {
-			reads:       []state.ValueSet{{Unreadable: "no right", Denied: true}},
+			reads:       []state.ValueSet{{Unreadable: "no permission", Denied: true}},
 			refusal:     "unsupported",
 			unconsented: "cannot be read",
 		},
@@ -162,7 +162,7 @@ func TestADefaultChangesOnlyIfItIsReadableAndDeletesNoMoreThanAgreed(t *testing.
 
 func TestARefusalSaysWhyValuesCannotBeRead(t *testing.T) {
 	for want, set := range map[string]state.ValueSet{
-		"no right": {Unreadable: "no right", Denied: true}, "does not offer": {NotOffered: true},
+		"no permission": {Unreadable: "no permission", Denied: true}, "does not offer": {NotOffered: true},
 	} {
 		t.Run(want, func(t *testing.T) {
 			f := NewFixture(t, "1")

@@ -306,7 +306,7 @@ func stageInView(v *session.View, m plans.Move) cancelStage {
 }
 
 // ObserveMoves refreshes the session's view, and retries until the view has the moves in progress. If
-// ballast lacks the right to list them and the journal has no moves, a view without the list is good
+// ballast lacks the permission to list them and the journal has no moves, a view without the list is good
 // enough.
 func ObserveMoves(s *session.Session) error {
 	return s.RetryRead("the moves in progress", CancelTimeout, func(context.Context) error {

@@ -111,12 +111,12 @@ func (*MoveLogDir) Info() step.Info {
 	}
 }
 
-func (k *MoveLogDir) Rights(*plans.Step) []state.Right {
-	rights := []state.Right{{Operation: state.OpAlter}}
+func (k *MoveLogDir) Permissions(*plans.Step) []state.Permission {
+	permissions := []state.Permission{{Operation: state.OpAlter}}
 	if k.job.Limits.BytesPerSecond > 0 {
-		rights = append(rights, state.Right{Operation: state.OpAlterConfigs})
+		permissions = append(permissions, state.Permission{Operation: state.OpAlterConfigs})
 	}
-	return rights
+	return permissions
 }
 
 // Tasks returns one task per planned move. It adds a task for each unfinished move of an earlier run that

@@ -102,16 +102,16 @@ func TestCopiesStartSlowlyOnlyBesideProducersThatCanBeMeasured(t *testing.T) {
 		measured, slowly bool
 		skipped, warning string
 	}{
-		"producers":            {change: func(*pacerFixture) {}, measured: true, slowly: true},
-		"no producers":         {change: func(f *pacerFixture) { f.producers.idle = true }, measured: true},
-		"no max_write_delay":   {change: func(f *pacerFixture) { f.Limits.MaxWriteDelay = 0 }},
-		"no throttle":          {change: func(f *pacerFixture) { f.kind.throttles.rates = nil }},
-		"an earlier run's":     {change: func(f *pacerFixture) { f.move.Step = nil }},
-		"the move has ended":   {change: func(f *pacerFixture) { f.move.Status = step.Succeeded }},
-		"nothing to copy":      {change: func(f *pacerFixture) { f.move.receivers = nil }},
-		"the run has to stop":  {change: func(f *pacerFixture) { f.MaxDuration = 1 }},
-		"no follower in sync":  {change: func(f *pacerFixture) { f.SetPartitions("1,2 isr=1") }, skipped: "fixed rate"},
-		"no right for offsets": {change: func(f *pacerFixture) { f.producers.err = errors.New("denied") }, warning: "denied"},
+		"producers":                 {change: func(*pacerFixture) {}, measured: true, slowly: true},
+		"no producers":              {change: func(f *pacerFixture) { f.producers.idle = true }, measured: true},
+		"no max_write_delay":        {change: func(f *pacerFixture) { f.Limits.MaxWriteDelay = 0 }},
+		"no throttle":               {change: func(f *pacerFixture) { f.kind.throttles.rates = nil }},
+		"an earlier run's":          {change: func(f *pacerFixture) { f.move.Step = nil }},
+		"the move has ended":        {change: func(f *pacerFixture) { f.move.Status = step.Succeeded }},
+		"nothing to copy":           {change: func(f *pacerFixture) { f.move.receivers = nil }},
+		"the run has to stop":       {change: func(f *pacerFixture) { f.MaxDuration = 1 }},
+		"no follower in sync":       {change: func(f *pacerFixture) { f.SetPartitions("1,2 isr=1") }, skipped: "fixed rate"},
+		"no permission for offsets": {change: func(f *pacerFixture) { f.producers.err = errors.New("denied") }, warning: "denied"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newPacerFixture(t)

@@ -314,24 +314,24 @@ func TestALaterPlanTakesOverAMove(t *testing.T) {
 	assert.Contains(t, f.kind.Check(f.move.Task).Why, "its replicas are now", "pending")
 }
 
-func TestMovesNeedTheRightsForTheirTemporarySettings(t *testing.T) {
+func TestMovesNeedThePermissionsForTheirTemporarySettings(t *testing.T) {
 	f := newCopyFixture(t)
 	dirs := NewMoveLogDir(f.Session, f.Job, f.Health, f.Disks, f.Settings, nil)
-	alter := state.Right{Operation: state.OpAlter}
-	ofBrokers := state.Right{Operation: state.OpAlterConfigs}
-	ofTopic := state.Right{Operation: state.OpAlterConfigs, Topic: "orders"}
-	expectRights := func(k step.Kind, want ...state.Right) {
+	alter := state.Permission{Operation: state.OpAlter}
+	ofBrokers := state.Permission{Operation: state.OpAlterConfigs}
+	ofTopic := state.Permission{Operation: state.OpAlterConfigs, Topic: "orders"}
+	expectPermissions := func(k step.Kind, want ...state.Permission) {
 		t.Helper()
-		assert.Equal(t, want, k.Rights(f.move.Step))
+		assert.Equal(t, want, k.Permissions(f.move.Step))
 	}
-	expectRights(f.kind, alter)
-	expectRights(dirs, alter)
+	expectPermissions(f.kind, alter)
+	expectPermissions(dirs, alter)
 	f.MinISRHolds["orders"] = &plans.TemporaryMinISR{}
-	expectRights(f.kind, alter, ofTopic)
+	expectPermissions(f.kind, alter, ofTopic)
 	clear(f.MinISRHolds)
 	f.Limits.Throttle.BytesPerSecond = 1
-	expectRights(f.kind, alter, ofBrokers, ofTopic)
-	expectRights(dirs, alter, ofBrokers)
+	expectPermissions(f.kind, alter, ofBrokers, ofTopic)
+	expectPermissions(dirs, alter, ofBrokers)
 }
 
 func TestACopyClaimsTheLogDirThatItIsIn(t *testing.T) {

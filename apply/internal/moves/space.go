@@ -35,7 +35,7 @@ type spaceGuard struct {
 	// inFlight maps each copy in progress to its move. The move is nil if the run has no task for it.
 	// refresh creates the map, so refresh must run before reserve.
 	inFlight map[disks.Replica]*move
-	// ordinary marks the copies that this run has started without the right to use a reserve.
+	// ordinary marks the copies that this run has started without the permission to use a reserve.
 	ordinary map[disks.Replica]bool
 	// checked is the time of the last reading that guardDisks has seen. In a reading, the meter asks the brokers for
 	// the sizes and the free space in their log dirs.

@@ -52,8 +52,8 @@ type Cluster interface {
 	PartitionOffsets(ctx context.Context, queries []state.OffsetQuery) (map[state.TopicPartition]state.Offsets, error)
 	// Supports reports whether the brokers offer an API.
 	Supports(api state.API) bool
-	// MissingRights returns the needed rights that ballast's principal does not have.
-	MissingRights(ctx context.Context, needed []state.Right) ([]state.Right, error)
+	// MissingPermissions returns the needed permissions that ballast's principal does not have.
+	MissingPermissions(ctx context.Context, needed []state.Permission) ([]state.Permission, error)
 	// LogDirs asks each of the given brokers for its log dirs and the sizes of all its replicas.
 	LogDirs(ctx context.Context, brokers []state.BrokerID) ([]state.BrokerLogDirs, []error, error)
 	// Offsets reads the earliest and latest offset of every partition of a topic.

@@ -23,8 +23,8 @@ type Kind interface {
 	Info() Info
 	// Tasks splits the plan's steps of this kind into parts that succeed or fail alone.
 	Tasks(steps []*plans.Step) []*Task
-	// Rights returns the rights that a step needs.
-	Rights(s *plans.Step) []state.Right
+	// Permissions returns the permissions that a step needs.
+	Permissions(s *plans.Step) []state.Permission
 
 	// Read fetches the data that Check and Gate need beyond the metadata, such as configs or ACLs.
 	Read(unfinished []*Task) error
@@ -199,7 +199,7 @@ func (i Info) ReplyOf(taskErr error) Reply {
 	return Unconfirmed
 }
 
-// Basic provides default methods for a Kind. Embed it, and implement at least Info, Rights, Check and
+// Basic provides default methods for a Kind. Embed it, and implement at least Info, Permissions, Check and
 // Request.
 type Basic struct{}
 

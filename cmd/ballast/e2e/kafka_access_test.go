@@ -170,7 +170,7 @@ func newAccessStory(t *testing.T) *accessStory {
 	return s
 }
 
-// createOwnACLs grants ballast its rights, and returns them. It also adds rules that the first
+// createOwnACLs grants ballast its permissions, and returns them. It also adds rules that the first
 // apply must revoke.
 func (s *accessStory) createOwnACLs() []state.ACL {
 	topic := func(name string) state.Resource { return state.Resource{Kind: state.OnTopic, Name: name} }

@@ -60,9 +60,9 @@ func TestUndeclaredSettingsOnRealKafka(t *testing.T) {
 				"--resource-pattern-type prefixed",
 			"blocks a grant", "", "To undo it",
 		},
-		{acl + "--allow-principal User:shop --operation All --cluster", "any right", "", noBroker},
+		{acl + "--allow-principal User:shop --operation All --cluster", "any permission", "", noBroker},
 		{
-			acl + "--allow-principal User:eve --operation Alter --cluster", "any right",
+			acl + "--allow-principal User:eve --operation Alter --cluster", "any permission",
 			"To declare it", "If no broker or job logs in as it",
 		},
 	} {

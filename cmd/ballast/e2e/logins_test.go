@@ -503,7 +503,7 @@ func TestTheLoginOfAnAdministratorNeedsConsent(t *testing.T) {
 			other := state.ACL{Principal: "User:ci", Resource: state.WholeCluster, Operation: state.OpAll, Host: "*"}
 			b := newBranch(t, "", right, other)
 			b.keepPasswords("app.1", "app.2")
-			b.reviewLive(exitDone, loginOf("app", "1"), "the rights of a broker or an administrator")
+			b.reviewLive(exitDone, loginOf("app", "1"), "the permissions of a broker or an administrator")
 			b.job(exitDone, "")
 			b.reviewOf(exitError, "can lock out", loginOf("app", "2"))
 			b.job(exitPartWay, "")

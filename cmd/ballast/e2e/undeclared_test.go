@@ -137,7 +137,7 @@ func TestWhichChangesByHandAreDifferences(t *testing.T) {
 		"a DENY of a declared grant":   {addingACLs(denied(readACL("User:pay", "*"))), exitChanges, "blocks a grant"},
 		"a DENY of something else":     {addingACLs(denied(readACL("User:pay", "shop.events"))), exitDone, "DENY Read"},
 		"an unknown administrator": {
-			addingACLs(onCluster("User:eve", state.OpAll)), exitDone, "It can grant itself any right",
+			addingACLs(onCluster("User:eve", state.OpAll)), exitDone, "It can grant itself any permission",
 		},
 		"a team's user as an administrator": {
 			addingACLs(onCluster("User:ANONYMOUS", state.OpAll), onCluster("User:pay", state.OpAll)), exitChanges,

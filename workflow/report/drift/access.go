@@ -51,7 +51,7 @@ type UnmanagedGrantee struct {
 	Vital bool `json:"-"`
 	// IsLeftToTool is true if the files leave the principal to another tool, so that its ACLs never fail the report.
 	IsLeftToTool bool `json:"-"`
-	// Power says what the ACLs allow on the whole cluster, such as "grant itself any right", or is "".
+	// Power says what the ACLs allow on the whole cluster, such as "grant itself any permission", or is "".
 	Power string `json:"power,omitempty"`
 	// Remedies declare or retire a principal that is Vital or has Power.
 	Remedies []diag.Remedy `json:"remedies,omitempty"`
@@ -174,7 +174,7 @@ func powerOf(acls ...state.ACL) string {
 	}
 	switch {
 	case allows(state.OpAlter):
-		return "grant itself any right"
+		return "grant itself any permission"
 	case allows(state.OpClusterAction):
 		return "act as a broker, and so read every topic"
 	case allows(state.OpAlterConfigs):
@@ -219,9 +219,9 @@ func (g *UnmanagedGrantee) addRemedies(d *config.Desired, items []Item, managesO
 			items[i].Remedies = []diag.Remedy{keep}
 		case acl.Allows(state.OpAlter, state.WholeCluster) && g.Principal != state.AnyUser:
 			// It is a team's principal, and a team cannot declare an administrator.
-			items[i].Remedies = []diag.Remedy{plans.RevokeClusterRight(acl)}
+			items[i].Remedies = []diag.Remedy{plans.RevokeClusterPermission(acl)}
 		case powerOf(acl) != "":
-			items[i].Remedies = []diag.Remedy{keep, plans.RevokeClusterRight(acl)}
+			items[i].Remedies = []diag.Remedy{keep, plans.RevokeClusterPermission(acl)}
 		case !managesOnlyDifferences || !config.CanDeclare(acl):
 			remove := diag.Remedy{Purpose: undo.Purpose, Command: plans.RemoveACLCommand(acl)}
 			if g.Principal == state.AnyUser && !acl.Deny { // Unlike apply, that command checks nothing.

@@ -59,7 +59,7 @@ func mayHideDrift(d *config.Desired, s *state.Snapshot, u state.Unread) bool {
 	case state.PartMetadata:
 		return true
 	case state.PartTopic, state.PartTopicConfig:
-		// Denied access to a topic does not count, because it is common to have rights only on the declared topics.
+		// Denied access to a topic does not count, because it is common to have permissions only on the declared topics.
 		// An entry without a cause is treated like a denial.
 		mayBeDenial := u.Cause.IsDenial() || u.Cause == ""
 		return !mayBeDenial

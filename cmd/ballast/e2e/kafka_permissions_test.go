@@ -17,27 +17,27 @@ import (
 	"ballast/test/wait"
 )
 
-// documentedRight is a row of the table of rights in docs/guides/connect.md.
-type documentedRight struct {
+// documentedPermission is a row of the table of permissions in docs/guides/connect.md.
+type documentedPermission struct {
 	command, operation, kind, name string
 }
 
-func (r documentedRight) String() string {
+func (r documentedPermission) String() string {
 	return fmt.Sprintf("%s on %s %s for %s", r.operation, r.kind, r.name, r.command)
 }
 
-func documentedRights(t *testing.T) (rights []documentedRight) {
+func documentedPermissions(t *testing.T) (permissions []documentedPermission) {
 	doc, err := os.ReadFile("../../../docs/guides/connect.md")
 	require.NoError(t, err)
 	row := regexp.MustCompile(`(?m)^\| (plan|apply|journal) \| (\w+) \| (topic|group|cluster)(?: (\S+))? \|`)
 	for _, m := range row.FindAllStringSubmatch(string(doc), -1) {
-		rights = append(rights, documentedRight{m[1], m[2], m[3], m[4]})
+		permissions = append(permissions, documentedPermission{m[1], m[2], m[3], m[4]})
 	}
-	return rights
+	return permissions
 }
 
-// acl returns the right as an ACL of ballast's user.
-func (r documentedRight) acl(s *story) *kadm.ACLBuilder {
+// acl returns the permission as an ACL of ballast's user.
+func (r documentedPermission) acl(s *story) *kadm.ACLBuilder {
 	s.Helper()
 	op, err := kmsg.ParseACLOperation(r.operation)
 	require.NoError(s, err)
@@ -51,20 +51,20 @@ func (r documentedRight) acl(s *story) *kadm.ACLBuilder {
 	return b.Clusters()
 }
 
-// documentedRightsAreEnoughAndNeeded runs plan, apply and drift over TLS and
-// SCRAM with exactly the rights of docs/guides/connect.md, and with each missing in turn.
-func documentedRightsAreEnoughAndNeeded(t *testing.T, s *story) {
+// documentedPermissionsAreEnoughAndNeeded runs plan, apply and drift over TLS and
+// SCRAM with exactly the permissions of docs/guides/connect.md, and with each missing in turn.
+func documentedPermissionsAreEnoughAndNeeded(t *testing.T, s *story) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.kafka.Bootstrap()...))
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
 	admin := kadm.NewClient(client)
-	grant := func(r documentedRight) {
+	grant := func(r documentedPermission) {
 		t.Helper()
 		done, err := admin.CreateACLs(t.Context(), r.acl(s))
 		require.NoError(t, err, "%+v", r)
 		require.NoError(t, done[0].Err, "%+v", r)
 	}
-	revoke := func(r documentedRight) {
+	revoke := func(r documentedPermission) {
 		t.Helper()
 		done, err := admin.DeleteACLs(t.Context(), r.acl(s))
 		require.NoError(t, err, "%+v", r)
@@ -97,7 +97,7 @@ absent_topic "retired" {}
 
 	// says repeats a command until it has the given exit code and its output contains all words. One try is
 	// not enough, because the brokers learn of an ACL change at different times.
-	says := func(r documentedRight, exit int, command []string, words ...string) {
+	says := func(r documentedPermission, exit int, command []string, words ...string) {
 		t.Helper()
 		var out string
 		defer func() { t.Logf("without %v:\n%s", r, out) }()
@@ -113,16 +113,16 @@ absent_topic "retired" {}
 			return cmd.ProcessState.ExitCode() == exit
 		})
 	}
-	rights := documentedRights(t)
-	of := func(command string) (list []documentedRight) {
-		for _, r := range rights {
+	permissions := documentedPermissions(t)
+	of := func(command string) (list []documentedPermission) {
+		for _, r := range permissions {
 			if r.command == command {
 				list = append(list, r)
 			}
 		}
 		return list
 	}
-	s.importsNothingWithoutRights()
+	s.importsNothingWithoutPermissions()
 	for _, r := range of("plan") {
 		grant(r)
 	}
@@ -133,12 +133,12 @@ absent_topic "retired" {}
 	})
 	dir, out := s.importAsUser(exitDone)
 	assert.NotContains(t, out+read(dir+"/cluster.hcl"), "place_replicas",
-		"with the rights of plan, import takes the cluster for a hosted one")
+		"with the permissions of plan, import takes the cluster for a hosted one")
 	for _, r := range of("plan") {
 		revoke(r)
 		exit := exitError
 		if r.kind == "group" || (r.kind == "cluster" && r.operation == "DescribeConfigs") {
-			// Without these rights, plan only warns.
+			// Without these permissions, plan only warns.
 			exit = exitDone
 		}
 		says(r, exit, []string{"plan"}, "needs "+r.operation)
@@ -166,7 +166,7 @@ absent_topic "retired" {}
 			"User:me --operation "+r.operation+" --"+r.kind+" ballast-journal")
 		grant(r)
 	}
-	wait.Until(s, "apply has all its rights", func() bool {
+	wait.Until(s, "apply has all its permissions", func() bool {
 		cmd, out := s.command("apply", "-auto-approve")
 		cmd.Run()
 		t.Log(out)
@@ -196,13 +196,13 @@ func (s *story) clientProperties() string {
 	return s.dir + "/client.properties"
 }
 
-func (s *story) importsNothingWithoutRights() {
+func (s *story) importsNothingWithoutPermissions() {
 	_, out := s.importAsUser(exitError)
-	assert.Contains(s, out, "User:me --operation Describe --topic '*'", "without rights")
+	assert.Contains(s, out, "User:me --operation Describe --topic '*'", "without permissions")
 }
 
 // waitsForTheQuota creates more partitions than controller_mutation_rate allows at once, and checks that
-// apply reports the wait. The user's right to create topics comes only from ACLs on topics, so apply checks
+// apply reports the wait. The user's permission to create topics comes only from ACLs on topics, so apply checks
 // it with a dry run.
 func (s *story) waitsForTheQuota(admin *kadm.Client) {
 	const topics = 6

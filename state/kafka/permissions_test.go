@@ -16,7 +16,7 @@ import (
 	"ballast/state/sandbox"
 )
 
-// allowOnCluster makes the brokers report exactly these rights on the cluster.
+// allowOnCluster makes the brokers report exactly these permissions on the cluster.
 func allowOnCluster(operations ...kmsg.ACLOperation) sandbox.Fault {
 	return rewrite(func(r *kmsg.DescribeClusterResponse) {
 		r.ClusterAuthorizedOperations = 0
@@ -26,10 +26,10 @@ func allowOnCluster(operations ...kmsg.ACLOperation) sandbox.Fault {
 	})
 }
 
-func TestARightIsMissingOnlyIfTheClusterSaysSo(t *testing.T) {
-	alter := state.Right{Operation: state.OpAlter}
-	create := state.Right{Operation: state.OpCreate, Topic: "new"}
-	remove := state.Right{Operation: state.OpDelete, Topic: "a"}
+func TestAPermissionIsMissingOnlyIfTheClusterSaysSo(t *testing.T) {
+	alter := state.Permission{Operation: state.OpAlter}
+	create := state.Permission{Operation: state.OpCreate, Topic: "new"}
+	remove := state.Permission{Operation: state.OpDelete, Topic: "a"}
 	onTopics := func(bits int32) sandbox.Fault {
 		return rewrite(func(r *kmsg.MetadataResponse) {
 			r.Topics = slices.Clone(r.Topics)
@@ -41,29 +41,29 @@ func TestARightIsMissingOnlyIfTheClusterSaysSo(t *testing.T) {
 	noCreation := refuse(kmsg.CreateTopics, kerr.TopicAuthorizationFailed)
 	for name, c := range map[string]struct {
 		faults  faults
-		missing []state.Right
+		missing []state.Permission
 		fails   bool
 	}{
-		"all rights": {
+		"all permissions": {
 			faults: faults{allowOnCluster(kmsg.ACLOperationAlter), onTopics(1 << kmsg.ACLOperationDelete)},
 		},
-		"no rights": {
-			faults: faults{allowOnCluster(), onTopics(0), noCreation}, missing: []state.Right{alter, create, remove},
+		"no permissions": {
+			faults: faults{allowOnCluster(), onTopics(0), noCreation}, missing: []state.Permission{alter, create, remove},
 		},
 		"Create on the cluster": {
-			faults: faults{allowOnCluster(kmsg.ACLOperationCreate), noCreation}, missing: []state.Right{alter},
+			faults: faults{allowOnCluster(kmsg.ACLOperationCreate), noCreation}, missing: []state.Permission{alter},
 		},
-		"rights are not reported": {
-			faults: faults{closeAt(kmsg.DescribeCluster), onTopics(math.MinInt32), noCreation}, missing: []state.Right{create},
+		"permissions are not reported": {
+			faults: faults{closeAt(kmsg.DescribeCluster), onTopics(math.MinInt32), noCreation}, missing: []state.Permission{create},
 		},
 		"validation is refused":     {faults: faults{allowOnCluster(kmsg.ACLOperationAlter), closeAt(kmsg.CreateTopics)}},
-		"no response about rights":  {faults: faults{hang(kmsg.DescribeCluster)}, fails: true},
-		"an error about rights":     {faults: faults{refuse(kmsg.DescribeCluster, kerr.UnknownServerError)}, fails: true},
+		"no response about permissions":  {faults: faults{hang(kmsg.DescribeCluster)}, fails: true},
+		"an error about permissions":     {faults: faults{refuse(kmsg.DescribeCluster, kerr.UnknownServerError)}, fails: true},
 		"no response to validation": {faults: faults{allowOnCluster(), hang(kmsg.CreateTopics)}, fails: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFaults(t, c.faults, func(t *testing.T, n networked, client *kafka.Client) {
-				missing, err := client.MissingRights(t.Context(), []state.Right{alter, create, remove})
+				missing, err := client.MissingPermissions(t.Context(), []state.Permission{alter, create, remove})
 				assert.Equal(t, c.missing, missing)
 				assert.Equal(t, c.fails, err != nil, "%v", err)
 				assert.Empty(t, n.Writes())
@@ -87,9 +87,9 @@ func TestWithoutLogDirsTheListOfTopicsIsCompleteOnlyIfAnyTopicCanBeDescribed(t *
 	}
 }
 
-func TestARightOnTheClusterIsNotLookedUpAsATopic(t *testing.T) {
+func TestAPermissionOnTheClusterIsNotLookedUpAsATopic(t *testing.T) {
 	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
-		_, err := c.MissingRights(t.Context(), []state.Right{{Operation: state.OpAlter}})
+		_, err := c.MissingPermissions(t.Context(), []state.Permission{{Operation: state.OpAlter}})
 		require.NoError(t, err)
 		for _, r := range n.Requests(metadataKey) {
 			assert.Empty(t, r.Message.(*kmsg.MetadataRequest).Topics)
@@ -128,13 +128,13 @@ func TestTheReplicasOfABrokerWithAHiddenTopicAreUnread(t *testing.T) {
 		})
 }
 
-func TestWithoutDescribeOnTheClusterNoHiddenRightIsDemanded(t *testing.T) {
+func TestWithoutDescribeOnTheClusterNoHiddenPermissionIsDemanded(t *testing.T) {
 	withFaults(t, faults{allowOnCluster()}, func(t *testing.T, _ networked, c *kafka.Client) {
-		missing, err := c.MissingRights(t.Context(), []state.Right{
+		missing, err := c.MissingPermissions(t.Context(), []state.Permission{
 			{Operation: state.OpAlterConfigs},
 			{Operation: state.OpDescribeConfigs},
 		})
 		require.NoError(t, err)
-		assert.Equal(t, []state.Right{{Operation: state.OpDescribe}}, missing)
+		assert.Equal(t, []state.Permission{{Operation: state.OpDescribe}}, missing)
 	})
 }

@@ -18,12 +18,13 @@ import (
 // Supports reports whether the brokers support a request.
 func (c *Client) Supports(api state.API) bool { return c.supports(api.Key) }
 
-// MissingRights returns those of the needed rights that the client does not have. If the cluster
-// does not say whether the client has a right, the right is assumed to be granted. A wrong
-// assumption shows later, when the request that needs the right fails.
+// MissingPermissions returns those of the needed permissions that the client does not have. If the cluster
+// does not say whether the client has a permission, the permission is assumed to be granted. A wrong
+// assumption shows later, when the request that needs the permission fails.
 //
-// It can check rights on topics, and rights on the cluster other than Create. It cannot check rights on groups.
-func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]state.Right, error) {
+// It can check permissions on topics, and permissions on the cluster other than Create. It cannot check permissions on
+// groups.
+func (c *Client) MissingPermissions(ctx context.Context, needed []state.Permission) ([]state.Permission, error) {
 	// If the cluster denies this request, onCluster is nil, which means unknown.
 	onCluster, err := c.clusterOperations(ctx)
 	if err != nil && !state.CauseOf(err).IsDenial() {
@@ -38,28 +39,28 @@ func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]sta
 	if err != nil {
 		return nil, err
 	}
-	rights := knownRights{onCluster: onCluster, onTopics: onTopics, mayNotCreate: mayNotCreate}
-	var missing []state.Right
-	for _, denied := range lists.Filter(needed, rights.denies) {
-		if r := rightToReport(denied, onCluster); !slices.Contains(missing, r) {
+	permissions := knownPermissions{onCluster: onCluster, onTopics: onTopics, mayNotCreate: mayNotCreate}
+	var missing []state.Permission
+	for _, denied := range lists.Filter(needed, permissions.denies) {
+		if r := permissionToReport(denied, onCluster); !slices.Contains(missing, r) {
 			missing = append(missing, r)
 		}
 	}
 	return missing, nil
 }
 
-// knownRights is what the cluster has said about the client's rights.
-type knownRights struct {
+// knownPermissions is what the cluster has said about the client's permissions.
+type knownPermissions struct {
 	// onCluster has the allowed operations on the cluster. It is nil if they are unknown.
 	onCluster *operationSet
 	// onTopics has the allowed operations on each existing topic. An entry is nil or absent if they are unknown.
 	onTopics map[string]*operationSet
-	// mayNotCreate is true for the topics that the client lacks the right to create.
+	// mayNotCreate is true for the topics that the client lacks the permission to create.
 	mayNotCreate map[string]bool
 }
 
-// denies reports whether the client is known to lack a right.
-func (k knownRights) denies(r state.Right) bool {
+// denies reports whether the client is known to lack a permission.
+func (k knownPermissions) denies(r state.Permission) bool {
 	switch {
 	case r.Operation == state.OpCreate:
 		return k.mayNotCreate[r.Topic]
@@ -70,27 +71,27 @@ func (k knownRights) denies(r state.Right) bool {
 	return onTopic != nil && !onTopic.has(r.Operation)
 }
 
-// rightToReport returns the right that the user must grant. That is usually the denied right itself.
+// permissionToReport returns the permission that the user must grant. That is usually the denied permission itself.
 //
 // Kafka 4.4 tells a client without Describe on the cluster that no operation on the cluster is allowed. That response
-// can be false: the client may have AlterConfigs, for example. So rightToReport reports Describe instead, which is
+// can be false: the client may have AlterConfigs, for example. So permissionToReport reports Describe instead, which is
 // certainly missing.
-func rightToReport(denied state.Right, onCluster *operationSet) state.Right {
-	isClusterRight := denied.Topic == ""
+func permissionToReport(denied state.Permission, onCluster *operationSet) state.Permission {
+	isClusterPermission := denied.Topic == ""
 	noOperationAllowed := onCluster != nil && *onCluster == 0
-	if !isClusterRight || !noOperationAllowed {
+	if !isClusterPermission || !noOperationAllowed {
 		return denied
 	}
 	if denied.Operation == state.OpAlter {
 		// A client with Alter automatically has Describe. This client lacks Describe, so it certainly lacks Alter too.
 		return denied
 	}
-	return state.Right{Operation: state.OpDescribe}
+	return state.Permission{Operation: state.OpDescribe}
 }
 
-// topicsToCheck returns the topics on which rights are needed: the existing ones, and those to be created. The latter
-// need no check if the client has Create on the cluster, which allows it to create any topic.
-func topicsToCheck(needed []state.Right, onCluster *operationSet) (existing, toCreate []string) {
+// topicsToCheck returns the topics on which permissions are needed: the existing ones, and those to be created. The
+// latter need no check if the client has Create on the cluster, which allows it to create any topic.
+func topicsToCheck(needed []state.Permission, onCluster *operationSet) (existing, toCreate []string) {
 	mayCreateAny := onCluster != nil && onCluster.has(state.OpCreate)
 	for _, r := range needed {
 		if r.Topic == "" {
@@ -105,10 +106,10 @@ func topicsToCheck(needed []state.Right, onCluster *operationSet) (existing, toC
 	return existing, toCreate
 }
 
-// deniedCreations reports for each topic whether the client lacks the right to create it. Metadata
-// reports no rights for a topic that does not exist, so deniedCreations asks the brokers to
+// deniedCreations reports for each topic whether the client lacks the permission to create it. Metadata
+// reports no permissions for a topic that does not exist, so deniedCreations asks the brokers to
 // validate the creation. A valid request would count against the quota for new partitions, so it
-// asks for an invalid number of partitions. That works because Kafka checks the right first.
+// asks for an invalid number of partitions. That works because Kafka checks the permission first.
 func (c *Client) deniedCreations(ctx context.Context, names []string) (map[string]bool, error) {
 	const invalidCount = -2 // -1 would be valid: it stands for the brokers' default.
 	trial := lists.Map(names, func(name string) state.NewTopic {
@@ -121,7 +122,7 @@ func (c *Client) deniedCreations(ctx context.Context, names []string) (map[strin
 	}
 	denied := map[string]bool{}
 	for i, name := range names {
-		denied[name] = lacksRight(errs[i])
+		denied[name] = lacksPermission(errs[i])
 	}
 	return denied, nil
 }
@@ -179,8 +180,8 @@ func (c *Client) topicOperations(ctx context.Context, names []string) (map[strin
 	return operations, nil
 }
 
-// findHiddenTopics returns Unread entries for the topics that the client has no right to describe, and for the brokers
-// that hold their replicas. Metadata leaves such topics out, but log dirs show them.
+// findHiddenTopics returns Unread entries for the topics that the client has no permission to describe, and for the
+// brokers that hold their replicas. Metadata leaves such topics out, but log dirs show them.
 //
 // The argument onDisk lists, by topic, the brokers whose log dirs have a partition that the snapshot lacks.
 func (c *Client) findHiddenTopics(
@@ -214,14 +215,14 @@ func (c *Client) findHiddenTopics(
 			What:   state.PartReplicas,
 			Cause:  state.CauseUnauthorized,
 			Name:   fmt.Sprint(id),
-			Reason: "there are replicas of topics that ballast has no right to describe: " + phrase.List("%s", topics),
+			Reason: "there are replicas of topics that ballast has no permission to describe: " + phrase.List("%s", topics),
 		})
 	}
 	return unread
 }
 
 // unreadTopicList returns an Unread entry if the list of topics may be incomplete. Metadata silently leaves out the
-// topics that the client has no right to describe. So unreadTopicList asks for a made-up topic: a client that may
+// topics that the client has no permission to describe. So unreadTopicList asks for a made-up topic: a client that may
 // describe it is assumed to see all topics.
 func (c *Client) unreadTopicList(ctx context.Context) []state.Unread {
 	const anyName = "any-topic-that-ballast-may-describe"
@@ -235,13 +236,13 @@ func (c *Client) unreadTopicList(ctx context.Context) []state.Unread {
 	return []state.Unread{state.NewUnread(state.PartTopicList, "", err)}
 }
 
-// hiddenTopic returns the Unread entry for a topic that the client has no right to describe.
+// hiddenTopic returns the Unread entry for a topic that the client has no permission to describe.
 func hiddenTopic(name string) state.Unread {
 	return state.NewUnread(state.PartTopic, name, kafkaError(kerr.TopicAuthorizationFailed.Code, nil))
 }
 
 // CheckTopics asks by name for the given topics if they are missing from a snapshot. If the client
-// has no right to describe one of them, CheckTopics lists it as unread, because it may exist. It fails if the
+// has no permission to describe one of them, CheckTopics lists it as unread, because it may exist. It fails if the
 // metadata cannot be read.
 func (c *Client) CheckTopics(ctx context.Context, s *state.Snapshot, names []string) error {
 	var missing []string

@@ -39,63 +39,64 @@ func OperationOf(name string) Operation {
 	return Operation(op)
 }
 
-// Right is a permission that ballast needs: an operation on a topic, on a group, or on the cluster.
-type Right struct {
+// Permission is an operation that ballast needs on a topic, on a group, or on the cluster.
+type Permission struct {
 	Operation Operation
-	// Topic and Group are each a name, Wildcard or "". At most one is set. If neither is, the right is on the cluster.
+	// Topic and Group are each a name, Wildcard or "". At most one is set. If neither is, the permission is on the
+	// cluster.
 	Topic string
 	Group string
 }
 
-func (r Right) kind() string {
+func (p Permission) kind() string {
 	switch {
-	case r.Topic != "":
+	case p.Topic != "":
 		return "topic"
-	case r.Group != "":
+	case p.Group != "":
 		return "group"
 	}
 	return "cluster"
 }
 
 // resourceName returns the topic or the group, of which at most one is set. It is "" for the cluster.
-func (r Right) resourceName() string { return r.Topic + r.Group }
+func (p Permission) resourceName() string { return p.Topic + p.Group }
 
-func (r Right) String() string {
-	if name := r.resourceName(); name != "" {
-		return fmt.Sprintf("%s on %s %q", r.Operation, r.kind(), name)
+func (p Permission) String() string {
+	if name := p.resourceName(); name != "" {
+		return fmt.Sprintf("%s on %s %q", p.Operation, p.kind(), name)
 	}
-	return fmt.Sprintf("%s on the cluster", r.Operation)
+	return fmt.Sprintf("%s on the cluster", p.Operation)
 }
 
-// OnAll returns the same right on all topics, or on all groups.
-func (r Right) OnAll() Right {
-	if r.Topic != "" {
-		r.Topic = Wildcard
+// OnAll returns the same permission on all topics, or on all groups.
+func (p Permission) OnAll() Permission {
+	if p.Topic != "" {
+		p.Topic = Wildcard
 	}
-	if r.Group != "" {
-		r.Group = Wildcard
+	if p.Group != "" {
+		p.Group = Wildcard
 	}
-	return r
+	return p
 }
 
-// GrantCommand returns the kafka-acls command that grants the right. The principal must already be
+// GrantCommand returns the kafka-acls command that grants the permission. The principal must already be
 // quoted for a shell. If it is "", the command has a placeholder. Its login is a placeholder too, because ballast's own
-// may not grant rights.
-func (r Right) GrantCommand(principal string) string {
+// may not grant permissions.
+func (p Permission) GrantCommand(principal string) string {
 	command := "kafka-acls --bootstrap-server HOST:PORT"
 	if principal != "User:ANONYMOUS" {
 		command += " --command-config admin.properties"
 	}
 	return fmt.Sprintf("%s --add --allow-principal %s --operation %s %s",
-		command, cmp.Or(principal, "User:NAME"), r.Operation, r.resourceFlag())
+		command, cmp.Or(principal, "User:NAME"), p.Operation, p.resourceFlag())
 }
 
 // plainName matches the names that need no quotes in a shell.
 var plainName = regexp.MustCompile(`^[\w.-]*$`)
 
-// resourceFlag returns the flag of kafka-acls for the right's resource: --cluster, --topic orders or --group '*'.
-func (r Right) resourceFlag() string {
-	flag, name := "--"+r.kind(), r.resourceName()
+// resourceFlag returns the flag of kafka-acls for the permission's resource: --cluster, --topic orders or --group '*'.
+func (p Permission) resourceFlag() string {
+	flag, name := "--"+p.kind(), p.resourceName()
 	switch {
 	case name == "":
 		return flag
@@ -105,15 +106,15 @@ func (r Right) resourceFlag() string {
 	return flag + " '" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 }
 
-// MissingRightError says which right a request lacked, and how to grant it.
-type MissingRightError struct {
-	// Subject names what needs the right, such as "the journal".
+// MissingPermissionError says which permission a request lacked, and how to grant it.
+type MissingPermissionError struct {
+	// Subject names what needs the permission, such as "the journal".
 	Subject string
-	Right   Right
-	// Principal is the argument for Right.GrantCommand.
+	Permission   Permission
+	// Principal is the argument for Permission.GrantCommand.
 	Principal string
 }
 
-func (e *MissingRightError) Error() string {
-	return fmt.Sprintf("%s needs %s\nGrant it with `%s`", e.Subject, e.Right, e.Right.GrantCommand(e.Principal))
+func (e *MissingPermissionError) Error() string {
+	return fmt.Sprintf("%s needs %s\nGrant it with `%s`", e.Subject, e.Permission, e.Permission.GrantCommand(e.Principal))
 }
