@@ -90,7 +90,7 @@ func TestARefusalSaysWhatToChange(t *testing.T) {
 	defaults := state.Entity{Block: state.BrokerDefaults.Block}
 	p.Values = []plans.ValueChange{{Entity: defaults, Source: diag.Source{File: "b.hcl", Line: 7},
 		Values: []plans.ValueEdit{{Losses: []plans.InheritedLoss{{}}}}}}
-	assert.Contains(t, diag.Text("", diag.RemediesOf(CheckPlan(p))), defaults.Words()+" (b.hcl:7)", "a loss by a default")
+	assert.Contains(t, diag.Text("", diag.RemediesOf(CheckPlan(p))), defaults.Describe()+" (b.hcl:7)", "a loss by a default")
 
 	f := NewFixture(t, "1")
 	f.Plan.Cluster.ID = "other"

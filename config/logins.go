@@ -31,7 +31,7 @@ func readLogin(b *block, v *ValueBlock) {
 		b.fail("invalid_name", "Invalid name for scram_credential "+phrase.Quote(v.Name),
 			`Name one user, such as "User:app".`, b.at)
 	case !b.isSet("password_version"):
-		b.fail("missing_attribute", "The password_version of "+v.Words()+" is null",
+		b.fail("missing_attribute", "The password_version of "+v.Describe()+" is null",
 			fmt.Sprintf("Use a number from 1 to %d, or 0 if another tool sets the password.", state.MaxPasswordVersion), b.at)
 	}
 	for _, mechanism := range mechanisms {

@@ -91,7 +91,7 @@ func (l *loader) readValues() (blocks []ValueBlock) {
 			}
 			// All quota blocks with invalid clients get the name "", but they are not duplicates of each other.
 			if earlier, isRepeated := seen[e]; isRepeated && !*b.failed {
-				b.fail("duplicate_block", "Duplicate "+e.Words(), in.duplicateAdvice(earlier), in.nameAt)
+				b.fail("duplicate_block", "Duplicate "+e.Describe(), in.duplicateAdvice(earlier), in.nameAt)
 			}
 			seen[e] = in
 			blocks = appendValueBlock(blocks, b, e)
@@ -150,7 +150,7 @@ func warnOfBareRate(b *block, e state.Entity, attribute string, given cty.Value)
 	n, err := convertValue[int](given, cty.Number, "a whole number")
 	isBareNumber := err == nil
 	if isBareNumber && 0 < n && n < lowestUsual {
-		summary := fmt.Sprintf("Very small %s in %s", attribute, e.Words())
+		summary := fmt.Sprintf("Very small %s in %s", attribute, e.Describe())
 		detail := fmt.Sprintf("%d bytes per second would almost stop a client. "+
 			`If you meant megabytes per second, write "%[1]dMB/s".`, n)
 		warning := diag.WarningAt("suspicious_unit", summary, detail, b.expression(attribute).Range())
@@ -453,7 +453,7 @@ func checkQuotaKeys(b *block, v *ValueBlock) {
 	for _, key := range slices.Sorted(maps.Keys(v.Values)) {
 		isKeyForAddresses := key == state.ConnectionRate
 		if isAddress != isKeyForAddresses {
-			b.fail("invalid_value", fmt.Sprintf("The %s cannot have %s", v.Words(), key),
+			b.fail("invalid_value", fmt.Sprintf("The %s cannot have %s", v.Describe(), key),
 				"An IP quota can set only "+state.ConnectionRate+". Other quotas cannot set that attribute. Remove the line.",
 				b.attribute(key).SrcRange)
 		}

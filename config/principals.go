@@ -219,6 +219,7 @@ func checkResource(b *block, team *Team, r state.Resource, at hcl.Range) bool {
 	if team.reachesJournal(r) {
 		detail = "It includes ballast's journal, which belongs to no team. Use a longer prefix, or whole names."
 	}
-	b.fail("not_allowed_in_team", fmt.Sprintf("Team %s does not own %s", phrase.Quote(team.Name), r.Words()), detail, at)
+	summary := fmt.Sprintf("Team %s does not own %s", phrase.Quote(team.Name), r.Describe())
+	b.fail("not_allowed_in_team", summary, detail, at)
 	return false
 }

@@ -223,7 +223,7 @@ func whyThere(c *clusterModel, t *topicModel, r *ExplainedReplica, partition int
 		return fmt.Sprintf("its disk has more room: it will be %.0f %% full, and that of broker %d would be %.0f %% full%s",
 			100*spared.ReceiverUsed, c.brokers[spared.Broker].ID, 100*spared.UsedWithCopy, onceGrown(t))
 	case byBalance:
-		return "it brings the brokers closer to their share of " + shownMeasure(balanced.Serves).Words()
+		return "it brings the brokers closer to their share of " + shownMeasure(balanced.Serves).Describe()
 	case slices.ContainsFunc(r.Others, Alternative.isContender):
 		return "it is the best place for an even load of replicas, leaders and bytes, among brokers with enough disk space"
 	}
@@ -257,7 +257,7 @@ func rulesOf(c *clusterModel, t *topicModel, partition int32) []string {
 	rules := []string{phrase.Count(int(p.RF), "replica") + " on eligible brokers " + eligible}
 	rules = append(rules, domainRules(c.topology, t, p)...)
 	if t.rules.LeaderRequired {
-		rules = append(rules, "leaders only "+t.want.Leaders.Words())
+		rules = append(rules, "leaders only "+t.want.Leaders.Describe())
 	}
 	if t.rules.EvenReplicas {
 		rules = append(rules, "replicas balanced by topic")
@@ -467,7 +467,7 @@ func measureIfMoved(c *clusterModel, topics []*topicModel, explained *topicModel
 	return func(from, to state.BrokerID) string {
 		moved := loadOn(from, explained, int(partition))
 		return fmt.Sprintf("%s would be %s there and %s on broker %d",
-			shownMeasure(measure).Words(), formatLoad(measure, total[to]+moved), formatLoad(measure, total[from]-moved), from)
+			shownMeasure(measure).Describe(), formatLoad(measure, total[to]+moved), formatLoad(measure, total[from]-moved), from)
 	}
 }
 

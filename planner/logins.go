@@ -47,19 +47,19 @@ func addLoginChange(d *config.Desired, s *state.Snapshot, b *config.ValueBlock, 
 	switch {
 	case firstSet >= 0 && version == state.ForeignPassword:
 		v := &c.Values[firstSet]
-		before, _ := c.Words(v)
+		before, _ := c.Describe(v)
 		leaveOut(v.Name, "it is "+before+", but your files say that another tool has set it", plans.ValueRefused,
 			fmt.Sprintf("ballast cannot set password version 0 of %q", b.Name),
 			"That version stands for a password that only another tool has. "+
 				"Declare a new password_version, or set the password with that tool.")
 	case len(omitted) > 0 && !namesLogin(p.Targets, b.Entity):
-		summary, detail := plans.OmittedPasswordWords(b.Entity, omitted[0])
+		summary, detail := plans.DescribeOmittedPassword(b.Entity, omitted[0])
 		leaveOut(omitted[0], "another tool has set a password for it, but it is not declared", plans.ValueUnsafe,
 			summary, detail)
 	case whyMissing != nil:
 		leaveOut(c.Values[firstSet].Name, fmt.Sprintf("it needs the password %q in the file of -scram-passwords", key),
 			plans.PasswordMissing, fmt.Sprintf("Password version %s of %q is missing", version, b.Name),
-			plans.MissingPasswordWords(key, whyMissing)+".")
+			plans.DescribeMissingPassword(key, whyMissing)+".")
 	default:
 		addLogin(p, c, b.AllowClusterLockout)
 	}

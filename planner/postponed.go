@@ -152,7 +152,7 @@ func (w postponement) reportAndRestoreScope(p *plans.Plan, requested plans.Scope
 		}
 	}
 	p.Scope = requested
-	leftOut := phrase.List("%s", lists.Map(w.addresses, plans.Address.Words))
+	leftOut := phrase.List("%s", lists.Map(w.addresses, plans.Address.Describe))
 	r.warn("awaits_space", "", diag.Source{}, "The change of "+leftOut+" is left out, so that the repair can run",
 		"Otherwise the plan would be refused: "+w.refusal.Summary+". "+w.refusal.Detail, w.refusal.Remedies...)
 }

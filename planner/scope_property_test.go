@@ -80,7 +80,7 @@ func TestOnlyKeysInScopeStartChanges(t *testing.T) {
 		d, s := drawEverything(t)
 		var keys []plans.Key
 		for _, key := range declaredKeys(d, s) {
-			if rapid.Bool().Draw(t, key.Words()) {
+			if rapid.Bool().Draw(t, key.Describe()) {
 				keys = append(keys, key)
 			}
 		}

@@ -136,7 +136,7 @@ func checkTargetedDefaultLosses(d *config.Desired, s *state.Snapshot, p *plans.P
 func refuseMixedRetention(r *diagnostics, leftOut plans.Key, at diag.Source) {
 	r.failAbout(leftOut.Address, plans.ValueUnsafe, at,
 		fmt.Sprintf("The change of %s deletes records, and its %s is not as declared",
-			leftOut.Address.Words(), leftOut.Item),
+			leftOut.Address.Describe(), leftOut.Item),
 		"Together, they can delete more than allow_data_loss covers. "+
 			"Declare the live value, or add -target "+leftOut.Target()+".")
 }

@@ -367,7 +367,7 @@ func TestARackInNoSiteStopsMergesThatPlaceReplicas(t *testing.T) {
 		plans.BrokerKey(2, plans.FieldDrain, "/a"),
 		plans.TopicKey("t", plans.FieldPartitions, ""),
 	} {
-		t.Run(key.Words(), func(t *testing.T) {
+		t.Run(key.Describe(), func(t *testing.T) {
 			p := merged(d, s, key)
 			assert.True(t, p.Errored, "%v", codes(p))
 			assert.Empty(t, p.Steps)

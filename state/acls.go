@@ -143,9 +143,9 @@ func (r Resource) Glob() string {
 	return r.Name
 }
 
-// Words describes the resource for use in a message, such as `topic "orders.*"`. No two resources
+// Describe describes the resource for use in a message, such as `topic "orders.*"`. No two resources
 // have the same description.
-func (r Resource) Words() string {
+func (r Resource) Describe() string {
 	if r == WholeCluster {
 		return "the cluster"
 	}
@@ -159,7 +159,7 @@ func (r Resource) Words() string {
 
 // String returns the rule without its principal: `Read on topic "orders.*"`. ResourceNameIn parses this text.
 func (a ACL) String() string {
-	text := string(a.Operation) + " on " + a.Words()
+	text := string(a.Operation) + " on " + a.Describe()
 	if a.Deny {
 		text = "DENY " + text
 	}

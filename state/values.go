@@ -119,8 +119,8 @@ func (e Entity) Address() string {
 	return e.Block + "." + e.Name
 }
 
-// Words describes the entity for use in a message, such as `quota "User:app"` or "broker_defaults".
-func (e Entity) Words() string {
+// Describe describes the entity for use in a message, such as `quota "User:app"` or "broker_defaults".
+func (e Entity) Describe() string {
 	if e.Name == "" {
 		return e.Block
 	}

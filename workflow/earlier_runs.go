@@ -30,7 +30,7 @@ func endedWorkWarnings(p *plans.Plan, seen observation) []diag.Diagnostic {
 	if len(ended) == 0 {
 		return nil
 	}
-	names := lists.Map(slices.Sorted(maps.Keys(ended)), plans.Address.Words)
+	names := lists.Map(slices.Sorted(maps.Keys(ended)), plans.Address.Describe)
 	return []diag.Diagnostic{warning("earlier_work_ends",
 		"This plan ends the work of an earlier apply on "+phrase.List("%s", names),
 		"That apply has copies left to start, and your files do not ask for them. "+

@@ -198,7 +198,7 @@ func closedGateWarning(b Baseline, newer Outages, next phrase.Command) diag.Diag
 	if !b.ClosedAt.IsZero() {
 		since = " since " + b.ClosedAt.UTC().Format(time.RFC3339)
 	}
-	work := phrase.Safe(phrase.List("%s", lists.Map(b.Work, plans.Address.Words)))
+	work := phrase.Safe(phrase.List("%s", lists.Map(b.Work, plans.Address.Describe)))
 	return diag.Diagnostic{
 		Severity: diag.SeverityWarning,
 		Code:     ClosedGateCode,

@@ -262,7 +262,7 @@ func deepCopy[T any](v T) (copied T) {
 // cannot be written, or if c has a kind of open change that this version does not know.
 func (j *Journal) SaveCursor(ctx context.Context, name string, c Cursor, now time.Time) error {
 	if i := slices.IndexFunc(c.Open, func(k OpenChange) bool { return !k.IsKnown() }); i >= 0 {
-		return fmt.Errorf("%s is not a kind of change that can be open", c.Open[i].Words())
+		return fmt.Errorf("%s is not a kind of change that can be open", c.Open[i].Describe())
 	}
 	if err := j.refresh(ctx); err != nil {
 		return err

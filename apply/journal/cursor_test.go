@@ -56,7 +56,7 @@ func TestAChangeOfTheReplicationFactorKeepsWhichPartitionsAreDone(t *testing.T) 
 	for key, want := range map[plans.Key][]int32{
 		plans.TopicKey("a", plans.FieldReplicationFactor, ""): {1}, plans.BalanceKey: nil,
 	} {
-		t.Run(key.Words(), func(t *testing.T) {
+		t.Run(key.Describe(), func(t *testing.T) {
 			s := stateAfter(
 				planOf(1),
 				Record{

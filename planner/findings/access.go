@@ -223,7 +223,7 @@ func exists(s *state.Snapshot, r state.Resource) bool {
 }
 
 func resourceList(resources []state.Resource) string {
-	return phrase.List("%s", lists.Map(resources, state.Resource.Words))
+	return phrase.List("%s", lists.Map(resources, state.Resource.Describe))
 }
 
 // aboutAccess returns one finding that points to the block of a change.

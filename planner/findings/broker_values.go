@@ -51,9 +51,10 @@ func OwnValues(d *config.Desired, s *state.Snapshot, key *state.ValueKey) (all [
 	return all
 }
 
-// WordsFor returns words such as "broker 2 has its own log.retention.ms (2 hours)", for brokers that share the value.
-func (v OwnValue) WordsFor(ids ...state.BrokerID) string {
-	value := plans.ValueWords(brokerDefaults, v.Key.Name, &v.Value)
+// DescribeFor returns words such as "broker 2 has its own log.retention.ms (2 hours)", for brokers that share the
+// value.
+func (v OwnValue) DescribeFor(ids ...state.BrokerID) string {
+	value := plans.FormatValue(brokerDefaults, v.Key.Name, &v.Value)
 	format := english.PluralWord(len(ids), "broker %s has its own %s (%s)", "brokers %s have their own %s (%s)")
 	all := phrase.Fold(ids, len(ids), func(id state.BrokerID) string { return fmt.Sprint(id) })
 	return fmt.Sprintf(format, all, v.Key.Name, value)
@@ -138,7 +139,7 @@ func hiddenDefaults(c *cluster) (found []Finding) {
 			lost = plans.LossesWithoutOwnValue(c.snapshot, key.Topic)(hiding[0].Broker)
 		}
 		remedy, loss := hiding[0].Removal(c.config, c.live, lost)
-		detail := joinSentences(phrase.Capitalize(hiding[0].WordsFor(ids[0]))+".",
+		detail := joinSentences(phrase.Capitalize(hiding[0].DescribeFor(ids[0]))+".",
 			sentenceIf(loss != "", "Removing it deletes %s.", loss))
 		found = append(found, c.aboutValue(DefaultHidden, brokerDefaults, key.Name, summary, detail).with(remedy))
 	}
@@ -155,7 +156,7 @@ func disagreeingBrokers(c *cluster) (found []Finding) {
 		}
 		found = append(found, Finding{
 			Code:    DefaultHidden,
-			Summary: fmt.Sprintf("The brokers disagree on %s: %s", key.Name, plans.DisagreementWords(key.Topic, values)),
+			Summary: fmt.Sprintf("The brokers disagree on %s: %s", key.Name, plans.DescribeDisagreement(key.Topic, values)),
 			Detail:  fmt.Sprintf("A topic without its own %s behaves differently on each side.", key.Topic),
 			subject: key.Name,
 		})

@@ -292,8 +292,8 @@ func (r *failureRisk) name(domain int) string {
 	return fmt.Sprintf("%s %q", r.noun, cmp.Or(impact.Rack, impact.Site))
 }
 
-// harmWords says what the failure of a domain does, such as "3 partitions go offline".
-func (r *failureRisk) harmWords(domain int) string {
+// describeHarm says what the failure of a domain does, such as "3 partitions go offline".
+func (r *failureRisk) describeHarm(domain int) string {
 	n := r.harmed(domain)
 	if r.effect == refusesWrites {
 		return phrase.Count(n, "partition") + english.PluralWord(n, " refuses", " refuse") + " acks=all writes"
@@ -305,7 +305,7 @@ func (r *failureRisk) finding() Finding {
 	partitions := lists.Map(r.exposed[r.effect], func(e exposure) state.TopicPartition { return e.TopicPartition })
 	return Finding{
 		Code:       r.noun + "_failure",
-		Summary:    fmt.Sprintf("If a %s fails, up to %s", r.noun, r.harmWords(r.worstDomain())),
+		Summary:    fmt.Sprintf("If a %s fails, up to %s", r.noun, r.describeHarm(r.worstDomain())),
 		Detail:     r.detail(r.exposed[r.effect]),
 		Partitions: slices.Compact(partitions),
 		subject:    fmt.Sprint(r.effect),
@@ -371,19 +371,19 @@ func (r *failureRisk) hasLargerWorstCase(before *failureRisk) bool {
 // describeGrowth rewrites the finding f, so that it names the added exposures and the figure without the plan.
 func (r *failureRisk) describeGrowth(f *Finding, before *failureRisk, added []exposure) {
 	if r.hasLargerWorstCase(before) {
-		f.Summary += withoutPlanWords(before.harmed(before.worstDomain()))
+		f.Summary += describeHarmWithoutPlan(before.harmed(before.worstDomain()))
 	} else {
 		// The usual summary describes the worst case, which has not grown. Describe the worst failure that has grown.
 		byHarm := func(a, b exposure) int { return cmp.Compare(r.harmed(a.domain), r.harmed(b.domain)) }
 		domain := slices.MaxFunc(added, byHarm).domain
-		f.Summary = fmt.Sprintf("If %s fails, %s", r.name(domain), r.harmWords(domain)) +
-			withoutPlanWords(before.harmed(domain))
+		f.Summary = fmt.Sprintf("If %s fails, %s", r.name(domain), r.describeHarm(domain)) +
+			describeHarmWithoutPlan(before.harmed(domain))
 	}
 	f.Detail, f.newlyAffected = r.detail(added), exposedTopics(added)
 }
 
-// withoutPlanWords returns the end of a summary, such as " (1,200 without this plan)".
-func withoutPlanWords(partitions int) string {
+// describeHarmWithoutPlan returns the end of a summary, such as " (1,200 without this plan)".
+func describeHarmWithoutPlan(partitions int) string {
 	return " (" + countFigure(partitions).words + " without this plan)"
 }
 

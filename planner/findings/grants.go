@@ -147,7 +147,7 @@ func readersWithoutGroup(c *cluster) (found []Finding) {
 			Code:    "reader_without_group",
 			Address: plans.AccessAddress(c.config.GranteeOf(read)),
 			Source:  block.Source,
-			Summary: fmt.Sprintf("Principal %q can read %s, but cannot use any consumer group", block.Name, read.Words()),
+			Summary: fmt.Sprintf("Principal %q can read %s, but cannot use any consumer group", block.Name, read.Describe()),
 			Detail: "Its consumers will fail when they join a group or commit offsets. " +
 				"Add the group's name to `groups` in the principal block.",
 			subject: block.Name,

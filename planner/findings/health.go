@@ -190,7 +190,7 @@ func ReturningLeaders(d *config.Desired, s *state.Snapshot, partitions []state.T
 
 // countFigure returns the figure of a finding that counts partitions.
 func countFigure(n int) figure {
-	return figure{value: int64(n), words: humanize.Comma(int64(n)), zeroWords: "0"}
+	return figure{value: int64(n), words: humanize.Comma(int64(n)), zeroText: "0"}
 }
 
 // PartitionsOf returns the partitions of the first finding with the given code. The result is never nil.

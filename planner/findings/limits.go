@@ -78,11 +78,11 @@ func (r retained) String() string {
 	if r.seconds >= longestAge.Seconds() {
 		return "no limit"
 	}
-	return fmt.Sprintf("%s (%s%s)", r.age(), byteWords(r.bytes), sentenceIf(r.bySize, ", by "+state.RetentionBytes))
+	return fmt.Sprintf("%s (%s%s)", r.age(), formatBytes(r.bytes), sentenceIf(r.bySize, ", by "+state.RetentionBytes))
 }
 
-// byteWords formats a calculated size, which can be infinite or too large for an int64.
-func byteWords(bytes float64) string { return phrase.Bytes(wholeBytes(bytes)) }
+// formatBytes formats a calculated size, which can be infinite or too large for an int64.
+func formatBytes(bytes float64) string { return phrase.Bytes(wholeBytes(bytes)) }
 
 // wholeBytes converts a calculated size to an integer. It caps the size, so that it fits an int64.
 func wholeBytes(bytes float64) int64 { return int64(min(bytes, 1<<62)) }
@@ -148,7 +148,7 @@ func cappedRetention(t *topicChange) {
 	if switchesToSizeLimit(oldLimit, newLimit) {
 		return
 	}
-	why := fmt.Sprintf("retention.bytes limits each partition to %s. Raise that limit, too.", byteWords(newLimit.Bytes))
+	why := fmt.Sprintf("retention.bytes limits each partition to %s. Raise that limit, too.", formatBytes(newLimit.Bytes))
 	if kept := retainedBy(newLimit, t.before); kept.isClearlyShorterThan(newLimit.Seconds) {
 		problem := "keeps records for only " + kept.age() + ", although retention.ms rises"
 		t.warn("retention_capped", "config."+state.RetentionMs, problem, UsersOf(t.before).describeProducers(), why)

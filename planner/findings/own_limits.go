@@ -34,7 +34,7 @@ func limitsOfBallast(c *cluster, p *plans.Plan) (found []Finding) {
 				needed = minJournalRate
 			}
 			if lowered, isLowered := loweredOwnLimit(c, change.Entity, &v); isLowered && lowered.limit() < needed {
-				words := plans.ValueWords(change.Entity, v.Name, lowered.value)
+				words := plans.FormatValue(change.Entity, v.Name, lowered.value)
 				found = append(found, c.aboutValue("limits_ballast", change.Entity, v.Name,
 					fmt.Sprintf("%s = %s also limits ballast", v.Name, words),
 					"Its requests can then time out, including those that would undo this change. Use a higher value"+

@@ -50,10 +50,10 @@ func outOfScopeAdvice(scope plans.Scope, topics []string) string {
 	return fmt.Sprintf("A plan that also covers %s may move more: add -target %s.", names, plans.TopicAddress(topics[0]))
 }
 
-// stuckWords has the finding for each StuckReason. stuckPartitions fills in the two formats:
+// stuckText has the finding for each StuckReason. stuckPartitions fills in the two formats:
 //   - summary gets the broker's id, and a count such as "2 partitions".
 //   - detail gets the names of those partitions.
-var stuckWords = [...]struct {
+var stuckText = [...]struct {
 	code, summary, detail string
 	// remedies can be nil.
 	remedies func(state.BrokerID) []diag.Remedy
@@ -118,7 +118,7 @@ func Uncordon(id state.BrokerID) diag.Remedy {
 
 // stuckPartitions names the partitions that a plan cannot change because of one of their brokers.
 func stuckPartitions(p *placedPlan) (found []Finding) {
-	for reason, words := range stuckWords {
+	for reason, words := range stuckText {
 		for i, row := range p.plan.Brokers {
 			if stuck := p.Brokers[i].Stuck[StuckReason(reason)]; len(stuck) > 0 {
 				summary := fmt.Sprintf(words.summary, row.ID, phrase.Count(len(stuck), "partition"))

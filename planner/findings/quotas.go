@@ -48,12 +48,12 @@ func (b binding) limit() float64 {
 func (b binding) isInherited() bool { return b.value != nil && b.quota != b.clients }
 
 func (b binding) String() string {
-	words := plans.ValueWords(b.clients, b.key, b.value)
+	words := plans.FormatValue(b.clients, b.key, b.value)
 	switch {
 	case b.value == nil:
 		return "no limit"
 	case b.isInherited():
-		return words + " (from " + b.quota.Words() + ")"
+		return words + " (from " + b.quota.Describe() + ")"
 	default:
 		return words
 	}
@@ -178,11 +178,11 @@ func throttlingQuotas(c *cluster, p *plans.Plan) (found []Finding) {
 			case v.After == nil && after.limit() < before.limit():
 				const advice = "Kafka takes the next quota that matches. To lift the limit, declare a high value instead."
 				found = append(found, c.aboutValue("quota_throttles", change.Entity, v.Name,
-					fmt.Sprintf("Without %s, the limit of %s falls from %s to %s", v.Name, change.Entity.Words(), before, after),
+					fmt.Sprintf("Without %s, the limit of %s falls from %s to %s", v.Name, change.Entity.Describe(), before, after),
 					joinSentences(traffic, advice)))
 			case v.After != nil && len(throttled) > 0:
 				found = append(found, c.aboutValue("quota_throttles", change.Entity, v.Name,
-					fmt.Sprintf("%s of %s is %s, which is below the traffic", v.Name, change.Entity.Words(), after),
+					fmt.Sprintf("%s of %s is %s, which is below the traffic", v.Name, change.Entity.Describe(), after),
 					joinSentences(traffic, "Kafka will delay these clients. Raise the limit, or lower their traffic first.")))
 			}
 		}
@@ -297,7 +297,7 @@ func misspeltQuotasAndLogins(c *cluster) (found []Finding) {
 		}
 		// A login can share its name with the CN of a certificate, so only its case counts.
 		if meant != b.Principal() && (!b.IsLogin() || strings.EqualFold(meant, b.Principal())) {
-			found = append(found, c.aboutValue("principal_misspelt", b.Entity, "", fmt.Sprintf(summary, b.Words()),
+			found = append(found, c.aboutValue("principal_misspelt", b.Entity, "", fmt.Sprintf(summary, b.Describe()),
 				fmt.Sprintf("Kafka compares principals exactly. Did you mean %q?", meant)))
 		}
 	}

@@ -14,12 +14,12 @@ import (
 // This file has the findings about topics with tiered storage. The behavior that they describe was
 // observed on Kafka 4.4.
 
-// SizeWords describes how much data a topic has, also in tiered storage. An unknown local size counts as 0.
-func SizeWords(t *state.Topic) string { return phrase.Bytes(t.Size().Bytes) + remoteWords(t) }
+// DescribeSize describes how much data a topic has, also in tiered storage. An unknown local size counts as 0.
+func DescribeSize(t *state.Topic) string { return phrase.Bytes(t.Size().Bytes) + describeRemoteData(t) }
 
-// remoteWords returns the text that follows a topic's local size, such as " on the brokers, and an unknown amount in
-// tiered storage". It returns "" if the topic has no data that is only in tiered storage.
-func remoteWords(t *state.Topic) string {
+// describeRemoteData returns the text that follows a topic's local size, such as " on the brokers, and an unknown
+// amount in tiered storage". It returns "" if the topic has no data that is only in tiered storage.
+func describeRemoteData(t *state.Topic) string {
 	records, isCounted := t.RemoteRecords()
 	isAllLocal := isCounted && records == 0
 	if !t.HasRemoteData() || isAllLocal {
@@ -56,7 +56,7 @@ func copiesWithoutLocalRecord(t *topicChange) {
 	for _, a := range stuck {
 		brokers = state.Union(brokers, stuckReceivers(a)...)
 	}
-	problem := "has " + t.countWords(stuck) + " whose move will not end, because all records are in tiered storage"
+	problem := "has " + t.describeCounts(stuck) + " whose move will not end, because all records are in tiered storage"
 	why := fmt.Sprintf("With %s, a new replica waits for a local record. That affects %s.",
 		state.SkipTieredConfig, phrase.Brokers(brokers))
 	t.warn("copy_needs_local_record", "", problem, why, state.StartCopyAdvice(brokers[0]))

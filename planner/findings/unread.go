@@ -98,7 +98,8 @@ func unreadParts(list []state.Unread) []Finding {
 		return group{cause: u.Cause, what: u.What, reason: u.Reason}
 	})
 	return lists.Map(groups, func(same []state.Unread) Finding {
-		return Finding{Code: plans.Unread, Summary: phrase.Safe("Cannot read " + partWords(same)), Detail: WhyUnread(same...)}
+		summary := phrase.Safe("Cannot read " + describePart(same))
+		return Finding{Code: plans.Unread, Summary: summary, Detail: WhyUnread(same...)}
 	})
 }
 
@@ -116,15 +117,15 @@ func WhyUnread(same ...state.Unread) string {
 	return phrase.Safe(strings.TrimSpace(phrase.Lines(reasons, shownReasons) + "\n" + advice))
 }
 
-// partWords names parts and their owners. Parts with the same owners share the mention of these owners, as in
+// describePart names parts and their owners. Parts with the same owners share the mention of these owners, as in
 // "the configs and the log dirs of broker 3, and the consumer groups of broker 4".
-func partWords(list []state.Unread) string {
+func describePart(list []state.Unread) string {
 	// suffixes has texts such as " of broker 3", in the order of their first appearance.
 	var suffixes []string
 	// nouns has the names of the parts that share each suffix.
 	nouns := map[string][]string{}
 	for _, same := range lists.GroupBy(list, func(u state.Unread) state.Part { return u.What }) {
-		suffix := ownerWords(same)
+		suffix := describeOwner(same)
 		if !slices.Contains(suffixes, suffix) {
 			suffixes = append(suffixes, suffix)
 		}
@@ -134,9 +135,9 @@ func partWords(list []state.Unread) string {
 	return strings.Join(lists.Map(suffixes, withNouns), ", and ")
 }
 
-// ownerWords says whom a part belongs to, such as " of brokers 1, 2". It returns "" for a part of the whole
+// describeOwner says whom a part belongs to, such as " of brokers 1, 2". It returns "" for a part of the whole
 // cluster.
-func ownerWords(same []state.Unread) string {
+func describeOwner(same []state.Unread) string {
 	names := slices.Compact(lists.Map(same, func(u state.Unread) string { return u.Name }))
 	switch kind := same[0].What.Of(); {
 	case kind == "" || names[0] == "":

@@ -125,7 +125,7 @@ func (u Users) describeClients() string {
 	return joinSentences(u.describeProducers(), u.describeConsumers())
 }
 
-// average words a rate so that nobody takes it for the present one: the clients may have stopped since.
+// average describes a rate so that nobody takes it for the present one: the clients may have stopped since.
 func (u Users) average(rate state.Rate) string {
 	words := phrase.Bytes(rate.BytesPerSecond) + "/s on average"
 	if u.period > 0 {

@@ -39,7 +39,7 @@ func ineffectiveQuotas(c *cluster) (found []Finding) {
 		// A quota for the user name "User:alice" has the principal "User:User:alice". The principal that was
 		// meant is "User:alice".
 		if meant, hasTypeTwice := strings.CutPrefix(e.Principal(), "User:User:"); hasTypeTwice && len(quotas[e]) > 0 {
-			found = append(found, c.aboutValue("principal_misspelt", e, "", fmt.Sprintf("The %s limits no client", e.Words()),
+			found = append(found, c.aboutValue("principal_misspelt", e, "", fmt.Sprintf("The %s limits no client", e.Describe()),
 				fmt.Sprintf("Its user's name begins with \"User:\". Did you mean %q?", "User:"+meant)))
 		}
 		overriding := overridingQuotas(e)
@@ -48,9 +48,9 @@ func ineffectiveQuotas(c *cluster) (found []Finding) {
 			if i < 0 {
 				continue
 			}
-			f := c.aboutValue("quota_hidden", e, key, fmt.Sprintf("%s of %s has no effect", key, e.Words()),
+			f := c.aboutValue("quota_hidden", e, key, fmt.Sprintf("%s of %s has no effect", key, e.Describe()),
 				fmt.Sprintf("Kafka takes the first quota that matches a client, and %s comes first. "+
-					"Remove one of the two, or give this one both a principal and a client_id.", overriding[i].Words()))
+					"Remove one of the two, or give this one both a principal and a client_id.", overriding[i].Describe()))
 			// If only the quota that comes first is declared, point to its block.
 			overridingBlock := c.config.ValueBlock(overriding[i])
 			if overridingBlock != nil && c.config.ValueBlock(e) == nil {
@@ -142,7 +142,7 @@ func defaultsOfKafka3(c *cluster) (found []Finding) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(b.Values)) {
 		if topicKey := topicconfig.InheritedAs(b.Kind().Key(key)); topicconfig.NeedsKafka3(topicKey, b.Values[key]) {
-			summary := fmt.Sprintf("%s has %s = %s, which Kafka 4 does not accept", b.Words(), key, b.Values[key])
+			summary := fmt.Sprintf("%s has %s = %s, which Kafka 4 does not accept", b.Describe(), key, b.Values[key])
 			f := c.aboutValue("config_blocks_upgrade", b.Entity, key, summary, kafka4UpgradeAdvice(topicKey))
 			f.settings = []plans.Key{plans.ValueKey(b.Entity, key)}
 			found = append(found, f)

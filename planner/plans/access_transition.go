@@ -197,7 +197,7 @@ func (l lostPermission) sentence(who string) string {
 	permission := state.ACL{Resource: l.resource, Operation: l.Operation, Host: l.Host}
 	switch {
 	case l.isSideEffectOfFirstACL():
-		return fmt.Sprintf("Once %s has its first ACL, %s loses %s", l.resource.Words(), who, permission)
+		return fmt.Sprintf("Once %s has its first ACL, %s loses %s", l.resource.Describe(), who, permission)
 	case l.cause.Deny:
 		return fmt.Sprintf("With %s for %q, %s loses %s", l.cause, l.cause.Principal, who, permission)
 	case l.cause.String() == permission.String(): // String leaves out the principal.

@@ -50,8 +50,8 @@ func (a Address) Broker() (state.BrokerID, bool) {
 // IsBroker reports whether the address is that of a broker.
 func (a Address) IsBroker() bool { return strings.HasPrefix(string(a), "broker.") }
 
-// Words returns the address as part of a sentence, such as `topic "orders"` or "broker 4".
-func (a Address) Words() string {
+// Describe returns the address as part of a sentence, such as `topic "orders"` or "broker 4".
+func (a Address) Describe() string {
 	if name, ok := a.Topic(); ok {
 		return "topic " + strconv.Quote(name)
 	}
@@ -63,7 +63,7 @@ func (a Address) Words() string {
 		return words
 	}
 	if e, ok := a.Entity(); ok {
-		return e.Words()
+		return e.Describe()
 	}
 	if a.IsBroker() {
 		return strings.Replace(string(a), ".", " ", 1)

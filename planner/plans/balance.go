@@ -52,5 +52,5 @@ const (
 	LeaderCount  Measure = "leaders"
 )
 
-// Words returns the measure as messages name it, such as "network in".
-func (m Measure) Words() string { return strings.ReplaceAll(string(m), "_", " ") }
+// Describe returns the measure as messages name it, such as "network in".
+func (m Measure) Describe() string { return strings.ReplaceAll(string(m), "_", " ") }

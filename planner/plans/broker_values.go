@@ -10,14 +10,14 @@ import (
 	"ballast/state"
 )
 
-// DisagreementWords describes the result of Snapshot.Disagreement for a topic config, such as
+// DescribeDisagreement describes the result of Snapshot.Disagreement for a topic config, such as
 // "2 hours on broker 2; 7 days on brokers 1, 3".
-func DisagreementWords(key string, values []state.BrokerValue) string {
+func DescribeDisagreement(key string, values []state.BrokerValue) string {
 	return strings.Join(lists.Map(values, func(v state.BrokerValue) string {
 		if v.Value == "" {
 			return unset + " on " + phrase.Brokers(v.Brokers)
 		}
-		return ConfigWords(key, v.Value) + " on " + phrase.Brokers(v.Brokers)
+		return FormatConfigValue(key, v.Value) + " on " + phrase.Brokers(v.Brokers)
 	}), "; ")
 }
 

@@ -140,7 +140,7 @@ func TestAConfigIsAppliedOnlyIfTheTopicShowsIt(t *testing.T) {
 func TestALossSaysWhichRecordsGo(t *testing.T) {
 	for _, c := range []struct{ key, after, want string }{
 		{state.RetentionMs, "retention.ms=172800000", "records older than 2 days"},
-		{state.RetentionMs, "retention.ms=0", "records older than " + ConfigWords(state.RetentionMs, "0")},
+		{state.RetentionMs, "retention.ms=0", "records older than " + FormatConfigValue(state.RetentionMs, "0")},
 		{state.RetentionBytes, "retention.bytes=5", "all but the newest 5 B of each partition"},
 		{state.TombstoneRetention, "delete.retention.ms=172800000", "tombstones older than 2 days"},
 		{state.MinCompactionLag, "min.compaction.lag.ms=0", compacted},
@@ -214,5 +214,5 @@ func TestATransitionInventsNoValues(t *testing.T) {
 }
 
 func TestALocalRetentionOfMinusTwoIsNotUnlimited(t *testing.T) {
-	assert.Equal(t, "the same as retention.ms", ConfigWords("local.retention.ms", "-2"))
+	assert.Equal(t, "the same as retention.ms", FormatConfigValue("local.retention.ms", "-2"))
 }

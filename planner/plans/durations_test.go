@@ -17,7 +17,7 @@ func TestADurationIsShownInAUnitThatFits(t *testing.T) {
 		"31536000000":         "365 days",
 		"9223372036854775807": "unlimited",
 	} {
-		t.Run(value, func(t *testing.T) { assert.Equal(t, want, ConfigWords("retention.ms", value)) })
+		t.Run(value, func(t *testing.T) { assert.Equal(t, want, FormatConfigValue("retention.ms", value)) })
 	}
 }
 
@@ -25,5 +25,5 @@ func TestRoundingHidesNoChangeOfADuration(t *testing.T) {
 	before, after := "604800000", "604700000"
 	assert.Equal(t, []string{before, after}, ConfigKey("a", "retention.ms").ShowApart(SetTo(before), SetTo(after)))
 	change := ConfigChange{Name: "retention.ms", Before: &before, After: &after}
-	assert.Contains(t, change.Words(), after)
+	assert.Contains(t, change.Describe(), after)
 }

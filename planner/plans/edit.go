@@ -51,19 +51,19 @@ func BrokerKey(id state.BrokerID, field Field, item string) Key {
 	return Key{Address: BrokerAddress(id), Field: field, Item: item}
 }
 
-// Words returns the key as part of a sentence, such as `topic "orders": retention.ms`.
-func (k Key) Words() string {
+// Describe returns the key as part of a sentence, such as `topic "orders": retention.ms`.
+func (k Key) Describe() string {
 	switch {
 	case k == BalanceKey:
 		return k.Name()
 	case k == ThrottleKey:
-		return "the new throttle in " + k.Address.Words()
+		return "the new throttle in " + k.Address.Describe()
 	case k.Field == FieldAbsent && k.Item != "":
-		return k.Address.Words() + ": " + k.Item
+		return k.Address.Describe() + ": " + k.Item
 	case k.Field == FieldExists, k.Field == FieldAbsent, k.Field == "":
-		return k.Address.Words()
+		return k.Address.Describe()
 	}
-	return k.Address.Words() + ": " + k.Name()
+	return k.Address.Describe() + ": " + k.Name()
 }
 
 // Name returns the key without its address, such as "retention.ms" or `drain of "/data/a"`.

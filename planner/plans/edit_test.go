@@ -45,7 +45,7 @@ func TestTheWordsForAKey(t *testing.T) {
 		ValueKey(appQuota, produceRate):            `quota "User:app": producer_byte_rate`,
 	} {
 		t.Run(want, func(t *testing.T) {
-			assert.Equal(t, want, key.Words())
+			assert.Equal(t, want, key.Describe())
 		})
 	}
 }
@@ -87,7 +87,7 @@ func TestAKeyOfOneValueCoversNoOtherEditOfItsAddress(t *testing.T) {
 		{grant, AbsentKey("User:app"), true},
 		{grant, Key{"principal.User:app", FieldACL, "Write"}, false},
 	} {
-		t.Run(test.key.Words(), func(t *testing.T) {
+		t.Run(test.key.Describe(), func(t *testing.T) {
 			assert.Equal(t, test.want, OnlyKeys([]Key{test.key}).Covers(&test.edit))
 		})
 	}

@@ -63,7 +63,7 @@ func TestWhichTopicsLoseRecordsToADefault(t *testing.T) {
 			edit := plans.ValueEdit{StepConfig: plans.StepConfig{Name: "log.retention.ms", After: test.after}}
 			c := plans.ValueChange{Entity: state.Entity{Block: "broker_defaults"}, Values: []plans.ValueEdit{edit}}
 			c.FindInheritingTopics(s, test.first)
-			assert.Equal(t, test.want, c.Values[0].LossWords())
+			assert.Equal(t, test.want, c.Values[0].DescribeLoss())
 		})
 	}
 }
@@ -106,7 +106,7 @@ func TestAnUnreadableTopicCanOverrideTheDefaultPolicy(t *testing.T) {
 	s := inheriting("2000", "compacted")
 	s.Topics[0].Config[state.CleanupPolicy] = state.ConfigValue{Value: "compact", Source: state.SourceCluster}
 	s.Topics = append(s.Topics, state.Topic{Name: "unreadable"})
-	assert.Equal(t, `records older than 1 second in topic "unreadable"`, shorterDefault(s).Values[0].LossWords())
+	assert.Equal(t, `records older than 1 second in topic "unreadable"`, shorterDefault(s).Values[0].DescribeLoss())
 }
 
 func TestOnlyADefaultThatDeletesRecordsNeedsConsent(t *testing.T) {

@@ -63,8 +63,8 @@ func IsForeignPassword(version *string) bool {
 	return version != nil && *version == state.ForeignPassword
 }
 
-// passwordWords returns the version of a password as a person would say it.
-func passwordWords(version string) string {
+// describePassword returns the version of a password as a person would say it.
+func describePassword(version string) string {
 	if version == state.ForeignPassword {
 		return "another tool's password"
 	}
@@ -143,15 +143,16 @@ func (c *ValueChange) lockout(severity diag.Severity, summary, detail string) di
 	}
 }
 
-// MissingPasswordWords says where a password belongs. why is the error from looking up its key. The result is a
+// DescribeMissingPassword says where a password belongs. why is the error from looking up its key. The result is a
 // sentence without a full stop.
-func MissingPasswordWords(key string, why error) string {
+func DescribeMissingPassword(key string, why error) string {
 	return fmt.Sprintf("The file of -scram-passwords needs the key %q, but %v", key, why)
 }
 
-// OmittedPasswordWords returns the error for a block that omits a mechanism for which another tool has set a password.
-func OmittedPasswordWords(login state.Entity, mechanism string) (summary, detail string) {
-	summary = fmt.Sprintf("The block %s omits %s, for which another tool has set a password", login.Words(), mechanism)
+// DescribeOmittedPassword returns the error for a block that omits a mechanism for which another tool has set a
+// password.
+func DescribeOmittedPassword(login state.Entity, mechanism string) (summary, detail string) {
+	summary = fmt.Sprintf("The block %s omits %s, for which another tool has set a password", login.Describe(), mechanism)
 	return summary, "ballast could not restore that password. Add the mechanism to the block's mechanisms. " +
 		"Or delete that password for good, with kafka-configs."
 }

@@ -77,7 +77,7 @@ func (r LostRecords) isPartOf(whole LostRecords) bool {
 func (l RecordLoss) String() string {
 	var parts []string
 	for _, lost := range l {
-		parts = append(parts, lost.words())
+		parts = append(parts, lost.describe())
 	}
 	text := strings.Join(slices.Compact(parts), " and ")
 	// The suffix continues the words of the last entry, so that entry decides.
@@ -87,8 +87,8 @@ func (l RecordLoss) String() string {
 	return text
 }
 
-func (r LostRecords) words() string {
-	age := ConfigWords(state.RetentionMs, strconv.FormatInt(r.To, 10))
+func (r LostRecords) describe() string {
+	age := FormatConfigValue(state.RetentionMs, strconv.FormatInt(r.To, 10))
 	switch r.Rule {
 	case LossByAge:
 		return "records older than " + age

@@ -12,7 +12,7 @@ import (
 	"ballast/state"
 )
 
-// This file is the one place that reads the value of a key from a cluster, compares two values, and words them.
+// This file is the one place that reads the value of a key from a cluster, compares two values, and describes them.
 // Runs, merges, drift reports and the check for stale plans all use it, so they cannot disagree.
 
 // OwnValue is the value that is set directly on a topic or another object, and not inherited. For example, if a topic
@@ -206,9 +206,9 @@ func (k Key) showSetting(v OwnValue) string {
 		return string(v) // SetTo has already quoted it.
 	}
 	if entity, isEntity := k.Address.Entity(); isEntity {
-		return ValueWords(entity, k.Item, text)
+		return FormatValue(entity, k.Item, text)
 	}
-	return ConfigWords(k.Item, *text)
+	return FormatConfigValue(k.Item, *text)
 }
 
 // showConsent is Show for an attribute that allows a destructive change. The attribute max_bytes is a positive number,

@@ -39,7 +39,7 @@ func TestDifferentValuesNeverLookTheSame(t *testing.T) {
 
 func TestRoundingDoesNotHideAChangeOfTheValueInEffect(t *testing.T) {
 	c := ConfigChange{Name: "retention.bytes", Before: new("1048576"), After: new("1000000")}
-	assert.Equal(t, "retention.bytes changes from 1048576 to 1000000", c.Words())
+	assert.Equal(t, "retention.bytes changes from 1048576 to 1000000", c.Describe())
 }
 
 func TestAKeyReadsOnlyWhatIsSetAtItsAddress(t *testing.T) {

@@ -55,9 +55,9 @@ func (u Unmet) String() string {
 	// names that value, as in `topic "orders": retention.ms` or `topic "orders": partitions`.
 	isNamedSetting := Fields[u.Field].isNamedByItem
 	if isNamedSetting || u.Field == FieldPartitions {
-		return u.Key.Words() + ": " + u.Reason
+		return u.Key.Describe() + ": " + u.Reason
 	}
-	return u.Address.Words() + ": " + u.Reason
+	return u.Address.Describe() + ": " + u.Reason
 }
 
 // IsIncomplete reports whether the request stays unmet even if the whole plan is applied.
@@ -70,12 +70,12 @@ func (p *Plan) UnmetAddresses() []Address {
 	return slices.Compact(slices.Sorted(slices.Values(addresses)))
 }
 
-// StillHasReplicas is the reason of an unfinished drain. It is a format for the result of PartitionWords.
+// StillHasReplicas is the reason of an unfinished drain. It is a format for the result of DescribePartitions.
 const StillHasReplicas = "it still has replicas of %s"
 
-// PartitionWords names up to three partitions. For a longer list, it gives the count and the topics, so that one large
-// topic does not hide the others. The partitions of a topic must be next to each other.
-func PartitionWords(list []state.TopicPartition) string {
+// DescribePartitions names up to three partitions. For a longer list, it gives the count and the topics, so that one
+// large topic does not hide the others. The partitions of a topic must be next to each other.
+func DescribePartitions(list []state.TopicPartition) string {
 	const few = 3
 	if len(list) <= few {
 		return phrase.List("%s", list)

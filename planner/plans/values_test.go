@@ -35,7 +35,7 @@ func TestAValueIsShownInItsUnit(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			c := ValueChange{Entity: appQuota}
-			before, after := c.Words(&ValueEdit{
+			before, after := c.Describe(&ValueEdit{
 				StepConfig: StepConfig{Name: test.name, Before: &test.before, After: &test.after},
 			})
 			assert.Equal(t, test.want, before+" to "+after)

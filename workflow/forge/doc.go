@@ -8,7 +8,7 @@
 //	github.go       has the requests to GitHub
 //	gitea.go        has the requests in which Gitea differs from GitHub
 //	gitlab.go       has the requests to GitLab
-//	http.go         limits the time of a request, retries it, and words its errors
+//	http.go         limits the time of a request, retries it, and describes its errors
 //
 // Package forgetest simulates all three.
 package forge

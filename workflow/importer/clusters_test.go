@@ -71,7 +71,7 @@ func (d directory) checkPlanIsEmpty(label string, s *state.Snapshot) *config.Des
 	}), "%s: %+v\n%s", label, l.Diagnostics, d.text())
 	p := planner.Make(l.Desired, s, planner.Options{})
 	for e := range p.Edits() {
-		d.t.Fatalf("%s: %s changes from %s to %s\n%s", label, e.Words(), e.Before, e.After, d.text())
+		d.t.Fatalf("%s: %s changes from %s to %s\n%s", label, e.Describe(), e.Before, e.After, d.text())
 	}
 	require.False(d.t, p.Errored, "%s: %+v\n%s", label, p.Diagnostics, d.text())
 	return l.Desired
@@ -240,7 +240,7 @@ func TestThreeClustersImportInAnyOrder(t *testing.T) {
 				require.True(t, managed[d.GranteeOf(acl)], "%s lacks %s\n%s", label, acl, text)
 			}
 			for _, e := range append(live[label].Entities(state.Quotas), state.Entity{Block: "broker_defaults"}) {
-				require.NotNil(t, d.ValueBlock(e), "%s lacks %s\n%s", label, e.Words(), text)
+				require.NotNil(t, d.ValueBlock(e), "%s lacks %s\n%s", label, e.Describe(), text)
 			}
 			again := dir.importAs(label, live[label], Options{})
 			require.Empty(t, again.Files, "%s\n%s", label, dir.text())

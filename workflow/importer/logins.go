@@ -36,19 +36,19 @@ func writeLogin(body *hclwrite.Body, live map[string]string) {
 func (im *importer) loginEdits(b *config.ValueBlock, live map[string]string) (edits []edit) {
 	switch {
 	case len(live) == 0:
-		im.decline(b.Source, b.Words(),
+		im.decline(b.Source, b.Describe(),
 			"The cluster lacks this login. ballast does not change expressions, or blocks with for_each. Remove it by hand.")
 		return nil
 	case b.HasSeveralVersions(live):
-		im.decline(b.Source, b.Words(), severalVersionsAdvice)
+		im.decline(b.Source, b.Describe(), severalVersionsAdvice)
 		return nil
 	}
 	version, mechanisms := loginAttributes(live)
 	if !slices.Contains(slices.Collect(maps.Values(live)), b.PasswordVersion()) {
-		edits = []edit{{subject: b.Words(), path: "password_version", value: version, at: b.At("password_version")}}
+		edits = []edit{{subject: b.Describe(), path: "password_version", value: version, at: b.At("password_version")}}
 	}
 	if !maps.EqualFunc(live, b.Values, func(_, _ string) bool { return true }) {
-		edits = append(edits, edit{subject: b.Words(), path: "mechanisms", value: mechanisms, at: b.At("mechanisms")})
+		edits = append(edits, edit{subject: b.Describe(), path: "mechanisms", value: mechanisms, at: b.At("mechanisms")})
 	}
 	return edits
 }

@@ -65,12 +65,12 @@ func (im *importer) valueEdits(b *config.ValueBlock) (edits []edit) {
 	for _, key := range im.differingKeys(b) {
 		value := plans.ValueIn(live, key.Name)
 		// If the cluster has no value for the key, the edit keeps its null, which unsets the key in the block.
-		e := edit{subject: b.Words(), path: key.Name, value: null, at: b.At(key.Name), keepsMinISRInMap: true}
+		e := edit{subject: b.Describe(), path: key.Name, value: null, at: b.At(key.Name), keepsMinISRInMap: true}
 		if b.Kind().InConfig {
 			e.path = "config." + key.Name
 		}
 		if value != nil && !config.CanDeclareValue(b.Entity, key.Name, *value) {
-			im.decline(b.Source, key.Name+" of "+b.Words(),
+			im.decline(b.Source, key.Name+" of "+b.Describe(),
 				"No block can have its value, "+phrase.Quote(*value)+". Change it in the cluster.")
 			continue
 		}
@@ -151,13 +151,13 @@ func (im *importer) valueBlocks() (added []newBlock) {
 			maps.DeleteFunc(live, func(key, value string) bool { return im.isTunedOnBroker(kind, key, value) })
 			isInvalid := func(key string) bool { return !config.CanDeclareValue(e, key, live[key]) }
 			if slices.ContainsFunc(slices.Collect(maps.Keys(live)), isInvalid) {
-				im.declined = append(im.declined, e.Words())
-				im.warn(diag.Source{}, "Not imported: "+e.Words(), "No block can have its name or its values.")
+				im.declined = append(im.declined, e.Describe())
+				im.warn(diag.Source{}, "Not imported: "+e.Describe(), "No block can have its name or its values.")
 				continue
 			}
 			if e.HasSeveralVersions(live) {
-				im.declined = append(im.declined, e.Words())
-				im.warn(diag.Source{}, "Not imported: "+e.Words(), severalVersionsAdvice)
+				im.declined = append(im.declined, e.Describe())
+				im.warn(diag.Source{}, "Not imported: "+e.Describe(), severalVersionsAdvice)
 				continue
 			}
 			file := strings.ToLower(strings.ReplaceAll(kind.Noun, " ", "-")) + ".hcl"

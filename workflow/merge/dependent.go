@@ -282,7 +282,7 @@ func whyRulesCannotFinish(
 	for _, key := range rules {
 		reasons[key] = cmp.Or(errs[key.Address], errs[""], unfinished[key])
 		if !head.versions.latest().canReadTopic(topicOf(key)) {
-			reasons[key] = "the files of " + key.Address.Words() + " have errors"
+			reasons[key] = "the files of " + key.Address.Describe() + " have errors"
 		}
 	}
 	return reasons

@@ -145,9 +145,9 @@ func deferLogins(changes []*change, head *declarations, live *state.Snapshot) (d
 		case i < 0:
 			continue
 		case stuck[i].verdict == waits:
-			c.wait("it waits for " + stuck[i].Words())
+			c.wait("it waits for " + stuck[i].Describe())
 		default: // Later jobs do not judge a held change, so c must be held, too.
-			c.refuse("it depends on " + stuck[i].Words() + ", which conflicts")
+			c.refuse("it depends on " + stuck[i].Describe() + ", which conflicts")
 			if c.isRemovedWithBlock() {
 				c.conflict += c.adviceForRemovedBlock()
 			}
@@ -190,16 +190,16 @@ func (r *reviewer) warnOfLogins(changes []*change) {
 		}
 	}
 	if len(staying) > 0 {
-		r.warn("", "no_longer_declared", "The login of "+principalWords(staying)+" is no longer declared, but still works",
+		r.warn("", "no_longer_declared", "The login of "+describePrincipal(staying)+" is no longer declared, but still works",
 			"Another tool has set its password. To delete it, use an absent_principal block with delete_password = true.")
 	}
 	if len(missing) > 0 {
-		r.warn("", "may_stay_pending", "The cluster has no password for "+principalWords(missing),
+		r.warn("", "may_stay_pending", "The cluster has no password for "+describePrincipal(missing),
 			"With password_version = 0, the change stays pending until another tool has set one.")
 	}
 }
 
-func principalWords(names []string) string { return phrase.List("%q", lists.SortedUnique(names)) }
+func describePrincipal(names []string) string { return phrase.List("%q", lists.SortedUnique(names)) }
 
 // checkOmittedPasswords fails the review of a new block that omits a foreign password. The block's plan has that error
 // only if it writes something.
@@ -207,7 +207,7 @@ func (r *reviewer) checkOmittedPasswords(b *config.ValueBlock) {
 	omitted, isNew := planner.OmittedPasswords(r.live, b), r.base.ValueBlock(b.Entity) == nil
 	if isNew && len(omitted) > 0 && !addressesWithErrors(r.plan)[plans.EntityAddress(b.Entity)] {
 		d := diag.Diagnostic{Severity: diag.SeverityError, Code: plans.ValueUnsafe}
-		d.Summary, d.Detail = plans.OmittedPasswordWords(b.Entity, omitted[0])
+		d.Summary, d.Detail = plans.DescribeOmittedPassword(b.Entity, omitted[0])
 		r.report(plans.ValueKey(b.Entity, omitted[0]), d)
 	}
 }

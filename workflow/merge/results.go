@@ -108,12 +108,12 @@ func (m *Merge) nextMerges(
 	for _, c := range changes {
 		isConsidered[c.Key] = true
 		if c.isReportedOnce && c.verdict != done {
-			merges = givenUp(merges, c.Merge, c.Words()+": "+c.Reason)
+			merges = givenUp(merges, c.Merge, c.Describe()+": "+c.Reason)
 		}
 	}
 	for _, open := range m.Cursor.Open {
 		if !isConsidered[open.Key] {
-			merges = givenUp(merges, open.Merge, open.Words()+": git no longer shows this change")
+			merges = givenUp(merges, open.Merge, open.Describe()+": git no longer shows this change")
 		}
 	}
 	return merges
@@ -158,7 +158,7 @@ func (m *Merge) failureOf(commit string, notes Notes) string {
 		}
 		culprits := lists.Map(m.Skipped.causedErrors[ownerOf(n.Address, m.Head)], m.commitOfFiles)
 		if n.Label != Unreadable || len(culprits) == 0 || slices.Contains(culprits, commit) {
-			return n.Words() + ": " + n.Reason
+			return n.Describe() + ": " + n.Reason
 		}
 	}
 	return ""
@@ -174,7 +174,7 @@ func (m *Merge) hiddenChanges(head *declarations) map[string]string {
 		}
 		for _, st := range m.Skipped.steps[key] {
 			commit := m.commitOfFiles(st.commit)
-			hidden[commit] = cmp.Or(hidden[commit], key.Address.Words()+why)
+			hidden[commit] = cmp.Or(hidden[commit], key.Address.Describe()+why)
 		}
 	}
 	return hidden

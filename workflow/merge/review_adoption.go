@@ -85,7 +85,7 @@ func (r *reviewer) warnOfOmittedValues() {
 			}
 		}
 		if len(lines) > 0 && r.base.ValueBlock(b.Entity) == nil {
-			r.warn("", "configs_omitted", "The new block for "+b.Words()+" omits live values", omittedAdvice(lines))
+			r.warn("", "configs_omitted", "The new block for "+b.Describe()+" omits live values", omittedAdvice(lines))
 		}
 	}
 }

@@ -148,7 +148,7 @@ func deferACLs(changes []*change) (deferred bool) {
 			continue
 		}
 		if i := slices.IndexFunc(waiting, c.mustWaitFor); i >= 0 {
-			c.wait("it waits for " + waiting[i].Words())
+			c.wait("it waits for " + waiting[i].Describe())
 			deferred = true
 		}
 	}

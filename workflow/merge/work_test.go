@@ -55,7 +55,7 @@ func TestWhichRequestsCloseAKey(t *testing.T) {
 		plans.ValueKey(appQuota, "request_percentage"): step(9),
 		plans.AbsentKey("User:app"):                    slices.Concat(step(5), step(9)),
 	} {
-		t.Run(key.Words(), func(t *testing.T) {
+		t.Run(key.Describe(), func(t *testing.T) {
 			assert.Equal(t, want, started(key, p).Awaits)
 		})
 	}
@@ -64,7 +64,7 @@ func TestWhichRequestsCloseAKey(t *testing.T) {
 func TestAnUnfinishedKeyStartsOnlyIfThePlanWorksOnIt(t *testing.T) {
 	drain := func(id state.BrokerID) plans.Key { return plans.BrokerKey(id, plans.FieldDrain, "") }
 	for key, want := range map[plans.Key]bool{drain(1): true, drain(2): false, factorKey: false} {
-		t.Run(key.Words(), func(t *testing.T) {
+		t.Run(key.Describe(), func(t *testing.T) {
 			got := started(key, &plans.Plan{
 				Unmet:       []plans.Unmet{{Key: key, State: plans.Blocked, Reason: "no room"}},
 				Changes:     []plans.Change{{Topic: "a", Config: []plans.ConfigChange{{Name: "segment.ms"}}}},
@@ -126,7 +126,7 @@ func TestACauseThatOnlyReordersReplicasCopiesNothing(t *testing.T) {
 	}
 	p := &plans.Plan{Changes: []plans.Change{{Topic: "a", Assignments: []plans.Assignment{move}}}}
 	for key, want := range map[plans.Key]bool{plans.BrokerKey(1, plans.FieldDrain, ""): true, plans.BalanceKey: false} {
-		t.Run(key.Words(), func(t *testing.T) {
+		t.Run(key.Describe(), func(t *testing.T) {
 			assert.Equal(t, want, started(key, p).Copying)
 		})
 	}

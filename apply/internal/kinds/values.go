@@ -128,7 +128,7 @@ func (k *SetValues) checkLogins(live *state.Snapshot) (err error) {
 		rest.Values = append(rest.Values, c)
 		if version := c.NewPasswordVersion(); version != "" {
 			if why := k.session.Cluster.CheckPassword(c.PasswordKey(version)); why != nil {
-				missing = append(missing, plans.MissingPasswordWords(c.PasswordKey(version), why))
+				missing = append(missing, plans.DescribeMissingPassword(c.PasswordKey(version), why))
 			}
 		}
 	}

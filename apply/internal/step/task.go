@@ -221,7 +221,7 @@ func (t *Task) Name() string {
 	if t.Move != nil {
 		return t.Partition().String()
 	}
-	return cmp.Or(t.Topic, t.Address.Words())
+	return cmp.Or(t.Topic, t.Address.Describe())
 }
 
 // Subject is like Name, but for use in a sentence: a topic becomes `topic "orders"`.

@@ -147,10 +147,10 @@ func (s *accessStory) compareVerdicts(
 		seen[verdict]++
 		bit, _ := kmsg.ParseACLOperation(string(op))
 		got, want := verdict == state.Allowed || (verdict == state.Unprotected && isOpen), bits&(1<<bit) != 0
-		require.Equal(s, want, got, "%s of %s on %s is %s, but Kafka disagrees. ACLs: %#v", op, principal, r.Words(),
+		require.Equal(s, want, got, "%s of %s on %s is %s, but Kafka disagrees. ACLs: %#v", op, principal, r.Describe(),
 			verdict, acls)
 		if op == state.OpDescribe && !want {
-			assert.Zero(s, bits, "without Describe on %s", r.Words())
+			assert.Zero(s, bits, "without Describe on %s", r.Describe())
 			return
 		}
 	}

@@ -24,7 +24,7 @@ func (r *Report) addUndeclaredLogins(d *config.Desired, s *state.Snapshot, isTar
 			continue
 		}
 		item := Item{Kind: Value, Address: plans.EntityAddress(e), Name: mechanisms[0]}
-		item.Detail = valuesWords(e, live, mechanisms...)
+		item.Detail = describeValues(e, live, mechanisms...)
 		if !e.HasSeveralVersions(live) && config.CanDeclareValue(e, item.Name, live[item.Name]) {
 			item.Remedies = []diag.Remedy{{Purpose: "To keep it", Command: phrase.Ballast("import")}}
 		}

@@ -286,7 +286,7 @@ func lossOf(e *plans.Edit) string {
 	case e.Config != nil:
 		return e.Config.DataLoss
 	}
-	return e.Value.LossWords()
+	return e.Value.DescribeLoss()
 }
 
 // CountUndeclared makes undeclared topics, principals and values fail the report. It adds the import that declares

@@ -79,7 +79,7 @@ func (r *Report) addOwnValues(d *config.Desired, s *state.Snapshot, isTargeted f
 			continue
 		}
 		sides, inheriting := findings.Disagreement(s, &key), inheritingTopics(d, s, key.Topic)
-		sidesWords, lossOn := plans.DisagreementWords(key.Topic, sides), plans.LossesWithoutOwnValue(s, key.Topic)
+		sidesText, lossOn := plans.DescribeDisagreement(key.Topic, sides), plans.LossesWithoutOwnValue(s, key.Topic)
 		for _, alike := range lists.GroupBy(own, func(v findings.OwnValue) string { return v.Value }) {
 			v, ids := alike[0], lists.Map(alike, func(v findings.OwnValue) state.BrokerID { return v.Broker.ID })
 			topics := union(lists.Map(ids, inheriting.Get))
@@ -87,16 +87,16 @@ func (r *Report) addOwnValues(d *config.Desired, s *state.Snapshot, isTargeted f
 			if !isSelected && !slices.ContainsFunc(topics, isTopicTargeted) {
 				continue
 			}
-			item := Item{Kind: Value, Broker: &ids[0], Brokers: ids, Name: key.Name, Detail: v.WordsFor(ids...)}
+			item := Item{Kind: Value, Broker: &ids[0], Brokers: ids, Name: key.Name, Detail: v.DescribeFor(ids...)}
 			isDifference := v.Contradicts != nil || (sides != nil && len(topics) > 0)
 			if v.Contradicts != nil {
-				item.Detail += ", but your files say " + plans.ValueWords(brokerDefaults, key.Name, v.Contradicts)
+				item.Detail += ", but your files say " + plans.FormatValue(brokerDefaults, key.Name, v.Contradicts)
 			}
 			if isDifference && len(topics) > 0 {
 				item.Detail += "; inherited there by " + phrase.NounAndList("topic", "%q", topics)
 			}
 			if isDifference && sides != nil {
-				item.Detail += ". It is " + sidesWords
+				item.Detail += ". It is " + sidesText
 			}
 			if mayBeIntended(s, alike, sides) {
 				item.Remedies = giveToAll(d, s, alike)
@@ -264,7 +264,7 @@ func (r *Report) addUnmanagedDefaults(d *config.Desired, s *state.Snapshot, isTa
 			keep = withDefault(keep, d, s, key, live[key])
 		}
 		r.Values = append(r.Values, Item{
-			Kind: Value, Address: address, Name: key, Detail: valuesWords(e, live, key), Remedies: []diag.Remedy{keep},
+			Kind: Value, Address: address, Name: key, Detail: describeValues(e, live, key), Remedies: []diag.Remedy{keep},
 		})
 	}
 }
@@ -300,7 +300,7 @@ func (r *Report) addUndeclaredQuotas(d *config.Desired, s *state.Snapshot, isTar
 		if len(keys) == 0 {
 			continue
 		}
-		item := Item{Kind: Value, Address: plans.EntityAddress(e), Name: keys[0], Detail: valuesWords(e, live, keys...)}
+		item := Item{Kind: Value, Address: plans.EntityAddress(e), Name: keys[0], Detail: describeValues(e, live, keys...)}
 		limited := limitedUsers(d, s, e, keys, users)
 		item.Remedies = quotaRemedies(d, e, live)
 		if len(limited) > 0 {
@@ -397,9 +397,9 @@ func liftQuotaCommand(e state.Entity, keys []string) phrase.Command {
 	return command.With("--delete-config", strings.Join(keys, ","))
 }
 
-// valuesWords describes some values of an entity, such as "producer_byte_rate is 1.0 kB/s".
-func valuesWords(e state.Entity, values map[string]string, keys ...string) string {
+// describeValues describes some values of an entity, such as "producer_byte_rate is 1.0 kB/s".
+func describeValues(e state.Entity, values map[string]string, keys ...string) string {
 	return strings.Join(lists.Map(keys, func(key string) string {
-		return key + " is " + plans.ValueWords(e, key, new(values[key]))
+		return key + " is " + plans.FormatValue(e, key, new(values[key]))
 	}), ", ")
 }

@@ -69,7 +69,7 @@ func TestAPendingChangeExcusesOnlyItsOwnDifferences(t *testing.T) {
 		plans.AbsentKey("User:app"):                    {Cordon},
 		plans.AbsentKey("User:other"):                  {Cordon, ACLSurplus, Value},
 	} {
-		t.Run(key.Words(), func(t *testing.T) {
+		t.Run(key.Describe(), func(t *testing.T) {
 			r := Make("", planWithoutTopics(), nil, &config.Desired{})
 			r.AddOpenChanges([]merge.Open{{OpenChange: journal.OpenChange{Key: key}}}, time.Time{})
 			assert.Equal(t, want, kinds(r.Durable))

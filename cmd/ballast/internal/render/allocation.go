@@ -110,16 +110,16 @@ type figureRow struct {
 
 // figureRows are the figures that rate a placement, in the order of the table.
 var figureRows = []figureRow{
-	{"replicas of the topic per broker", func(f *allocation.Figures) string { return rangeWords(&f.Replicas) }},
-	{"leaders of the topic per broker", func(f *allocation.Figures) string { return rangeWords(&f.Leaders) }},
+	{"replicas of the topic per broker", func(f *allocation.Figures) string { return formatRange(&f.Replicas) }},
+	{"leaders of the topic per broker", func(f *allocation.Figures) string { return formatRange(&f.Leaders) }},
 	{"largest excess over an even share", func(f *allocation.Figures) string { return fmt.Sprintf("%.1f", f.AboveShare) }},
 	{"brokers without a replica", func(f *allocation.Figures) string { return strconv.Itoa(f.Unused) }},
 	{"partitions spread unevenly over racks", unevenRacksText},
 	{"replicas on dead brokers", func(f *allocation.Figures) string { return problemCountText(f.Dead) }},
 	{"replicas on draining brokers", func(f *allocation.Figures) string { return problemCountText(f.Draining) }},
 	{"replicas outside the topic's rules", func(f *allocation.Figures) string { return problemCountText(f.Outside) }},
-	{"replicas of all topics per broker", func(f *allocation.Figures) string { return rangeWords(f.AllReplicas) }},
-	{"leaders of all topics per broker", func(f *allocation.Figures) string { return rangeWords(f.AllLeaders) }},
+	{"replicas of all topics per broker", func(f *allocation.Figures) string { return formatRange(f.AllReplicas) }},
+	{"leaders of all topics per broker", func(f *allocation.Figures) string { return formatRange(f.AllLeaders) }},
 }
 
 func unevenRacksText(f *allocation.Figures) string {
@@ -167,13 +167,13 @@ func writeFigures(t *layout.Writer, d *allocation.Document) {
 		t.Wrapped("", fmt.Sprintf("Kafka spread the leaders evenly in %s of %s. "+
 			"In those placements, the highest leader count on a broker was %s, and the highest replica count was %s.",
 			humanize.Comma(int64(draws.EvenLeaders)), phrase.Count(draws.Count, "random placement"),
-			rangeWords(&draws.MostLeaders), rangeWords(&draws.MostReplicas)))
+			formatRange(&draws.MostLeaders), formatRange(&draws.MostReplicas)))
 		t.Blank()
 	}
 }
 
-// rangeWords returns "3" or "2 to 4", or "" for nil.
-func rangeWords(s *allocation.Span) string {
+// formatRange returns "3" or "2 to 4", or "" for nil.
+func formatRange(s *allocation.Span) string {
 	switch {
 	case s == nil:
 		return ""

@@ -381,8 +381,8 @@ func statusBrokerTable(list []status.Broker) (t layout.Table) {
 	}
 	add(layout.Right("replicas"), func(b row) any { return b.Replicas })
 	add(layout.Right("leaders"), func(b row) any { return b.Leaders })
-	add(layout.Right("data").Optional(1), func(b row) any { return sizeWords(b.Bytes) })
-	add(layout.Right("free").Optional(2), func(b row) any { return sizeWords(freeBytes(b.LogDirs)) })
+	add(layout.Right("data").Optional(1), func(b row) any { return formatSize(b.Bytes) })
+	add(layout.Right("free").Optional(2), func(b row) any { return formatSize(freeBytes(b.LogDirs)) })
 	for _, m := range measures {
 		if slices.ContainsFunc(list, func(b row) bool { return m.value(b.Usage) != nil }) {
 			add(layout.Right(m.head), func(b row) any { return m.text(b.Usage) })
@@ -405,7 +405,7 @@ func freeBytes(dirs []status.LogDir) (free *int64) {
 	return free
 }
 
-func sizeWords(bytes *int64) string {
+func formatSize(bytes *int64) string {
 	if bytes == nil {
 		return "unknown"
 	}

@@ -140,7 +140,7 @@ func writeWhoReadsWhat(t *layout.Writer, g *consumers.Group) {
 	case g.Now != nil:
 		// The present assignment is known, but no assignor could be predicted.
 		writePresentMembers(t, g)
-		t.Line("  Now: %s.", spreadWords(*g.Now))
+		t.Line("  Now: %s.", describeSpread(*g.Now))
 	case isShareOrStreams && len(g.Members) > 0:
 		// Kafka reports what these members read, but ballast computes neither g.Now nor forecasts for such a group.
 		writePresentMembers(t, g)
@@ -156,8 +156,8 @@ func writeForecast(t *layout.Writer, g *consumers.Group, f *consumers.Forecast) 
 		t.Line("  With assignor %s:", quoteIfNeeded(string(f.Assignor)))
 	}
 	writeForecastMembers(t, g, f.Members)
-	t.Line("  Now:   %s.", spreadWords(*g.Now))
-	t.Line("  After: %s.", spreadWords(f.After))
+	t.Line("  Now:   %s.", describeSpread(*g.Now))
+	t.Line("  After: %s.", describeSpread(f.After))
 	colour := layout.Plain
 	if len(f.Moved) > 0 {
 		colour = layout.Yellow
@@ -178,10 +178,10 @@ func writeForecast(t *layout.Writer, g *consumers.Group, f *consumers.Forecast) 
 	}
 }
 
-// spreadWords describes how evenly the partitions are spread over the members of a group.
-func spreadWords(s consumers.Spread) string {
+// describeSpread describes how evenly the partitions are spread over the members of a group.
+func describeSpread(s consumers.Spread) string {
 	words := fmt.Sprintf("%s, %s per member",
-		phrase.Count(s.Partitions, "partition"), rangeWords(&allocation.Span{Least: s.Least, Most: s.Most}))
+		phrase.Count(s.Partitions, "partition"), formatRange(&allocation.Span{Least: s.Least, Most: s.Most}))
 	if s.Idle > 0 {
 		words += ", " + english.Plural(s.Idle, "member is idle", "members are idle")
 	}

@@ -87,7 +87,7 @@ func (v *Events) writeText(e event.Event) {
 		// The result of the run, which is printed afterwards, has the same information.
 		return
 	case event.Progressed:
-		message = progressWords(e)
+		message = describeProgress(e)
 	case event.Warning:
 		message = "Warning: " + message
 	case event.GateWaiting:
@@ -317,18 +317,18 @@ func (v *Events) isProgressDue(e event.Event) bool {
 	return isDueByRunClock || isDueByWallClock
 }
 
-// progressWords adds the time that is left to the message of a progress event.
-func progressWords(e event.Event) string {
+// describeProgress adds the time that is left to the message of a progress event.
+func describeProgress(e event.Event) string {
 	if p := e.Progress; p.Left >= 1 && p.MovesDone < p.Moves {
 		return e.Message + ", about " + formatSeconds(int64(p.Left)) + " left"
 	}
 	return e.Message
 }
 
-// barWords returns the text beside the progress bar. A line that wraps cannot be redrawn in place, so
-// barWords leaves out each part that would make the text wider than width. The most important part comes first, and
+// formatBar returns the text beside the progress bar. A line that wraps cannot be redrawn in place, so
+// formatBar leaves out each part that would make the text wider than width. The most important part comes first, and
 // is always kept.
-func barWords(p *event.Progress, width int) string {
+func formatBar(p *event.Progress, width int) string {
 	parts := []string{p.Delay(), p.Waiting()}
 	knowsTimeLeft := p.Left >= 0
 	if knowsTimeLeft && p.MovesDone < p.Moves {
@@ -389,5 +389,5 @@ func (v *Events) moveBar(e event.Event) {
 	// The library would finish a bar that reaches its total, but the run can still have work to do.
 	_ = v.bar.Set64(min(done, total-1))
 	const aroundBar = len(" 100% ||    ") // room for the percentage, the two ends of the bar, and spaces
-	v.bar.Describe(barWords(p, v.LineWidth()-barWidth-aroundBar))
+	v.bar.Describe(formatBar(p, v.LineWidth()-barWidth-aroundBar))
 }

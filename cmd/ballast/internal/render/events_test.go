@@ -130,14 +130,14 @@ func TestTheBarShowsTheWriteDelayAtAnyWidth(t *testing.T) {
 }
 
 func TestTheBarShowsNoTimeIfItIsUnknownOrAllMovesAreDone(t *testing.T) {
-	assert.NotContains(t, barWords(&event.Progress{Moves: 2, Left: -1}, 200), "left")
-	assert.NotContains(t, barWords(&event.Progress{Moves: 2, MovesDone: 2}, 200), "left")
+	assert.NotContains(t, formatBar(&event.Progress{Moves: 2, Left: -1}, 200), "left")
+	assert.NotContains(t, formatBar(&event.Progress{Moves: 2, MovesDone: 2}, 200), "left")
 }
 
 func TestTheBarShowsBytesOnlyIfSomethingIsCopied(t *testing.T) {
-	assert.Contains(t, unwrapped(barWords(&event.Progress{Moves: 2, Bytes: 3e12, BytesDone: 1e12}, 200)),
+	assert.Contains(t, unwrapped(formatBar(&event.Progress{Moves: 2, Bytes: 3e12, BytesDone: 1e12}, 200)),
 		"1.0 TB of 3.0 TB")
-	assert.NotContains(t, unwrapped(barWords(&event.Progress{Moves: 2}, 200)), "B of")
+	assert.NotContains(t, unwrapped(formatBar(&event.Progress{Moves: 2}, 200)), "B of")
 }
 
 func TestTheBarGrowsOnAWideTerminal(t *testing.T) {

@@ -26,7 +26,7 @@ func Explanation(w io.Writer, e *planner.Explanation, o layout.Options) error {
 		t.Line("%s: %s -> %s%s", partitionName(e.Topic, e.Partition), before, after, why)
 		t.Blank()
 		if e.Serves != "" {
-			t.Line("This change improves the balance of %s.", e.Serves.Words())
+			t.Line("This change improves the balance of %s.", e.Serves.Describe())
 			t.Blank()
 		}
 		for _, d := range e.Failed {

@@ -71,7 +71,7 @@ func writeRun(t *layout.Writer, r journal.Run) {
 			t.Line("           … %s", more(rest, "address"))
 		}
 	}
-	if planned := countWords(r.Plan.Summary); planned != "" {
+	if planned := describeCounts(r.Plan.Summary); planned != "" {
 		t.Wrapped("  planned: ", planned)
 	}
 	t.Blank()

@@ -236,7 +236,7 @@ func TestACommentShowsANewACLOnce(t *testing.T) {
 func TestASmallChangeOfTheLoadAfterAFailureIsNotShown(t *testing.T) {
 	for after, isShown := range map[int]bool{461: false, 463: false, 400: true, 500: true} {
 		t.Run(fmt.Sprintf("after=%v", after), func(t *testing.T) {
-			words := failoverWords(&plans.FailoverImpact{MostLeadersBefore: 462, MostLeadersAfter: after})
+			words := describeFailover(&plans.FailoverImpact{MostLeadersBefore: 462, MostLeadersAfter: after})
 			assert.Equal(t, isShown, words != "", words)
 		})
 	}

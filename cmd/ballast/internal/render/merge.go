@@ -71,23 +71,23 @@ func WithoutNotedReasons(r apply.Result, notes merge.Notes) apply.Result {
 // it has left out.
 func RemainingWork(w io.Writer, a workflow.Applied, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
-		if words := earlierWorkWords(a.LeftOpen, a.Result, o); words != "" {
+		if words := describeEarlierWork(a.LeftOpen, a.Result, o); words != "" {
 			t.Wrapped("", words)
 		}
-		for _, words := range leftOutWords(a) {
+		for _, words := range describeLeftOut(a) {
 			t.Paragraph(layout.Yellow, words)
 		}
 	})
 }
 
-// leftOutWords returns what a job says about the moves that it has left out.
-func leftOutWords(a workflow.Applied) []string {
+// describeLeftOut returns what a job says about the moves that it has left out.
+func describeLeftOut(a workflow.Applied) []string {
 	texts := lists.Map(a.Merges, func(m journal.Merge) string { return phrase.OneLine(m.LeftOut) })
 	return slices.Compact(NonEmpty(texts...))
 }
 
-// earlierWorkWords describes the open changes of earlier merges, or else what a passing run has left, or returns "".
-func earlierWorkWords(notes merge.Notes, r apply.Result, o layout.Options) string {
+// describeEarlierWork describes the open changes of earlier merges, or else what a passing run has left, or returns "".
+func describeEarlierWork(notes merge.Notes, r apply.Result, o layout.Options) string {
 	if len(notes) == 0 {
 		if r.Exit == apply.ExitDone && r.Reason != "" {
 			return "Earlier work is not finished: " + phrase.JoinLines(r.Reason) + ". `ballast status` shows it."
@@ -98,7 +98,7 @@ func earlierWorkWords(notes merge.Notes, r apply.Result, o layout.Options) strin
 	if len(addresses) == 1 {
 		return "An earlier merge is still open. " + phrase.OneLine(notes[0].String())
 	}
-	names := phrase.Fold(addresses, o.ShownCount(len(addresses), layout.FoldSimilar), plans.Address.Words)
+	names := phrase.Fold(addresses, o.ShownCount(len(addresses), layout.FoldSimilar), plans.Address.Describe)
 	return "Earlier merges are still open: " + phrase.OneLine(names) + ". `ballast drift` says why."
 }
 
@@ -111,7 +111,7 @@ func CancelledChanges(w io.Writer, keys []plans.Key, o layout.Options) error {
 		t.Line("These merged changes are cancelled. No job starts them again:")
 		n := t.ShownCount(len(keys), layout.FoldTopics)
 		for _, key := range keys[:n] {
-			t.Line("  %s", key.Words())
+			t.Line("  %s", key.Describe())
 		}
 		t.Folded("  ", len(keys)-n, "change")
 	})

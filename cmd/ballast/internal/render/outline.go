@@ -126,7 +126,7 @@ func (m *markdown) outline(priority priority, o layout.Options, passages outline
 			lines = append(lines, "- "+strings.Join(append(texts, remedyLines(item.remedies)...), "<br>"))
 		}
 		if p.folded > 0 {
-			lines = append(lines, "- "+asProse(layout.FoldedWords(p.folded, p.noun)))
+			lines = append(lines, "- "+asProse(layout.DescribeFolded(p.folded, p.noun)))
 		}
 		for _, line := range remedyLines(p.remedies) {
 			addParagraph(line)

@@ -231,7 +231,7 @@ func TestAPageSaysWhatHappensToEachTopic(t *testing.T) {
 		got, losesData := topics[c.Topic], c.Topic == "old" || c.Topic == "users"
 		assert.Equal(t, c.Action, got.Action, c.Topic)
 		assert.Equal(t, losesData, got.Loss, c.Topic)
-		assert.Equal(t, changeWords(c), got.Words, c.Topic)
+		assert.Equal(t, describeChange(c), got.Words, c.Topic)
 	}
 	assert.Equal(t, [][2]string{{"cleanup.policy", "compact -> delete (default)"}}, topics["users"].Values)
 }

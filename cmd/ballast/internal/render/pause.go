@@ -16,7 +16,7 @@ import (
 // journal, or "" if it is in the cluster.
 func PauseResult(w io.Writer, r apply.PauseResult, localJournal string, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
-		t.Line("%s", t.Paint(layout.Bold, pauseWords(r.Pause)))
+		t.Line("%s", t.Paint(layout.Bold, describePause(r.Pause)))
 		if localJournal != "" {
 			t.Wrapped("  ", "The pause applies only to runs that use the journal "+localJournal+".")
 		}
@@ -67,13 +67,13 @@ func UnpauseResult(w io.Writer, r apply.UnpauseResult, o layout.Options) error {
 	})
 }
 
-// pauseWords returns a sentence such as "Copies and balancing are paused by root until 2026-01-01T04:00:00Z."
-func pauseWords(p *journal.Pause) string { return "Copies and balancing are " + p.String() + "." }
+// describePause returns a sentence such as "Copies and balancing are paused by root until 2026-01-01T04:00:00Z."
+func describePause(p *journal.Pause) string { return "Copies and balancing are " + p.String() + "." }
 
 // writePause writes who has paused, why and until when. It writes nothing if p is nil.
 func writePause(t *layout.Writer, p *journal.Pause) {
 	if p != nil {
-		t.Line("%s", t.Paint(layout.Yellow, pauseWords(p)))
+		t.Line("%s", t.Paint(layout.Yellow, describePause(p)))
 		t.Command("  To end the pause", phrase.UnpauseCommand)
 		t.Blank()
 	}

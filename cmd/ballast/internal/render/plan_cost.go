@@ -25,25 +25,25 @@ func costFacts(p *plans.Plan, isFull bool) (out []layout.Fact) {
 	if len(p.Steps) == 0 {
 		// A broker can be outside of the tolerance by too little to be worth a move. Say so, or the reader expects steps.
 		if len(negligibleMeasures(p.Balance)) > 0 {
-			return []layout.Fact{{Label: "Balance", Text: balanceWords(p.Balance)}}
+			return []layout.Fact{{Label: "Balance", Text: describeBalance(p.Balance)}}
 		}
 		return nil
 	}
 	add := func(label, text string) { out = append(out, layout.Fact{Label: label, Text: text}) }
 	// A plan without changes can still have steps, such as waiting for running moves. They are then all there is to show.
 	if isFull || p.Empty() {
-		add("Steps", stepsWords(withoutRepeatedMoves(p.Steps)))
+		add("Steps", describeSteps(withoutRepeatedMoves(p.Steps)))
 	}
 	if p.Optimality.ReplicaCopies.Planned > 0 {
-		add("Copies", copiesWords(p)+crossRackWords(p.Estimate))
+		add("Copies", describeCopies(p)+describeCrossRack(p.Estimate))
 	}
 	if p.Optimality.LeaderMoves.Planned > 0 {
-		add("Leaders", leaderMovesWords(p))
+		add("Leaders", describeLeaderMoves(p))
 	}
-	if words := gainWords(p); words != "" {
+	if words := describeGains(p); words != "" {
 		add("Brokers", words)
 	}
-	if words := takeoverWords(p); words != "" {
+	if words := describeTakeover(p); words != "" {
 		add("Takeover", words)
 	}
 	if n := reorderings(p); n > 0 {
@@ -51,38 +51,38 @@ func costFacts(p *plans.Plan, isFull bool) (out []layout.Fact) {
 			"Their order decides which broker leads after a failure. This copies no data", phrase.Count(n, "partition")))
 	}
 	if p.Balance != nil && len(p.Balance.Measures) > 0 {
-		add("Balance", balanceWords(p.Balance))
+		add("Balance", describeBalance(p.Balance))
 	}
 	if p.Summary.ReplicasAdded > 0 {
-		add("Batches", batchWords(p.Apply))
+		add("Batches", describeBatches(p.Apply))
 	}
 	if gates := p.Gates(); len(gates) > 0 {
-		add("Gates", gateWords(gates, p.Apply))
+		add("Gates", describeGates(gates, p.Apply))
 	}
 	estimate := p.Estimate
 	// Unlike the replica counts above, the estimate includes the moves between the log dirs of a broker.
 	mayCopyData := estimate.Bytes > 0 || estimate.UnknownSizes > 0
 	isLong := estimate.Seconds >= longPlanSeconds
 	if mayCopyData || isLong {
-		add("Time", timeWords(estimate, p.Apply))
+		add("Time", describeDuration(estimate, p.Apply))
 	}
 	if isLong && estimate.LimitedBy != "" {
-		add("Limit", limitWords(estimate.LimitedBy, p.Apply))
+		add("Limit", describeLimit(estimate.LimitedBy, p.Apply))
 	}
 	if estimate.Unwritable > 0 {
-		add("Writes", writableWords(estimate))
+		add("Writes", describeWritability(estimate))
 	}
 	changesFailover := p.Failover != nil && (p.MovesReplicasOrLeaders() || reorderings(p) > 0)
 	if changesFailover && (isFull || concernsBrokers(p)) {
-		if words := failoverWords(p.Failover); words != "" {
+		if words := describeFailover(p.Failover); words != "" {
 			add("Failover", words)
 		}
 	}
 	return out
 }
 
-// batchWords says how many moves apply runs together.
-func batchWords(a config.Apply) string {
+// describeBatches says how many moves apply runs together.
+func describeBatches(a config.Apply) string {
 	words := "up to " + english.Plural(a.MaxMovesPerBroker, "copy", "copies") + " per broker at a time"
 	usual := config.DefaultApply()
 	if a.MaxBatchBytes != usual.MaxBatchBytes {
@@ -94,8 +94,8 @@ func batchWords(a config.Apply) string {
 	return words
 }
 
-// gateWords lists what gates require.
-func gateWords(gates []string, a config.Apply) string {
+// describeGates lists what gates require.
+func describeGates(gates []string, a config.Apply) string {
 	words := map[string]string{
 		plans.GateBrokersAlive: "brokers alive",
 		plans.GateInSync:       "replicas in sync",
@@ -105,11 +105,11 @@ func gateWords(gates []string, a config.Apply) string {
 	return strings.Join(lists.Map(gates, func(g string) string { return words[g] }), ", ")
 }
 
-// leaderMovesWords says how many leaders move, and how many of these moves are handovers. An example is "5 leaders
+// describeLeaderMoves says how many leaders move, and how many of these moves are handovers. An example is "5 leaders
 // move, the fewest possible. 2 leave before their copies, so that more brokers send; 1 of them moves again afterwards".
-func leaderMovesWords(p *plans.Plan) string {
+func describeLeaderMoves(p *plans.Plan) string {
 	moves := p.Optimality.LeaderMoves
-	words := english.Plural(moves.Planned, "leader moves", "leaders move") + lowerBoundWords(moves)
+	words := english.Plural(moves.Planned, "leader moves", "leaders move") + describeLowerBound(moves)
 	handovers, leadersMovedTwice := countHandovers(p)
 	if handovers > 0 {
 		words += ". " + english.Plural(handovers, "leaves before its copy", "leave before their copies") +
@@ -141,9 +141,9 @@ func countHandovers(p *plans.Plan) (handovers, leadersMovedTwice int) {
 	return handovers, leadersMovedTwice
 }
 
-// lowerBoundWords returns a suffix that compares a planned number with the proven minimum, or "" if no minimum
+// describeLowerBound returns a suffix that compares a planned number with the proven minimum, or "" if no minimum
 // is known.
-func lowerBoundWords(a plans.BoundedCount) string {
+func describeLowerBound(a plans.BoundedCount) string {
 	switch {
 	case a.LowerBound == a.Planned:
 		return ", the fewest possible"
@@ -181,8 +181,8 @@ func withoutRepeatedMoves(steps []plans.Step) (out []plans.Step) {
 	return out
 }
 
-// takeoverWords says which of ballast's running moves and cordons a plan takes over, or returns "".
-func takeoverWords(p *plans.Plan) string {
+// describeTakeover says which of ballast's running moves and cordons a plan takes over, or returns "".
+func describeTakeover(p *plans.Plan) string {
 	var sentences, replaced, retargeted []string
 	for _, c := range p.Changes {
 		for i := range c.Assignments {
@@ -222,8 +222,8 @@ func cordonLiftSentences(p *plans.Plan) (sentences []string) {
 	return sentences
 }
 
-// stepsWords counts what the steps do, in the order in which they begin.
-func stepsWords(steps []plans.Step) string {
+// describeSteps counts what the steps do, in the order in which they begin.
+func describeSteps(steps []plans.Step) string {
 	kindAndNoun := func(s plans.Step) [2]string {
 		noun, _ := subjectOf(s)
 		return [2]string{string(s.Kind), noun}
@@ -279,8 +279,8 @@ func subjectOf(s plans.Step) (noun, name string) {
 	return noun, name
 }
 
-// copySizeWords describes how much data a plan copies between brokers, as far as the sizes are known.
-func copySizeWords(p *plans.Plan) string {
+// describeCopySize describes how much data a plan copies between brokers, as far as the sizes are known.
+func describeCopySize(p *plans.Plan) string {
 	switch {
 	case p.Estimate.UnknownSizes > 0 && p.Summary.BytesToCopy == 0:
 		return "of unknown size"
@@ -290,8 +290,8 @@ func copySizeWords(p *plans.Plan) string {
 	return phrase.Bytes(p.Summary.BytesToCopy)
 }
 
-// timeWords describes how long a plan will take, and what the estimate assumes.
-func timeWords(e plans.Estimate, a config.Apply) string {
+// describeDuration describes how long a plan will take, and what the estimate assumes.
+func describeDuration(e plans.Estimate, a config.Apply) string {
 	s := "about " + formatSeconds(e.Seconds)
 	switch {
 	case e.UnknownSizes > 0 && e.Bytes == 0:
@@ -322,8 +322,8 @@ func timeWords(e plans.Estimate, a config.Apply) string {
 // A plan counts as long if its estimate is at least longPlanSeconds. The output then names its bottleneck.
 const longPlanSeconds = 60
 
-// limitWords says what keeps a plan from finishing sooner, and how to lift that limit.
-func limitWords(limit plans.Limit, a config.Apply) string {
+// describeLimit says what keeps a plan from finishing sooner, and how to lift that limit.
+func describeLimit(limit plans.Limit, a config.Apply) string {
 	var what string
 	switch limit {
 	case plans.LimitLink:
@@ -348,17 +348,17 @@ func limitWords(limit plans.Limit, a config.Apply) string {
 	return fmt.Sprintf("%s. To finish sooner, raise %s in the apply block", what, phrase.Safe(setting))
 }
 
-// crossRackWords returns a suffix with the bytes that cross racks. Cloud providers bill this traffic per gigabyte.
+// describeCrossRack returns a suffix with the bytes that cross racks. Cloud providers bill this traffic per gigabyte.
 // Less than 1 GB costs almost nothing, so the result is "" then.
-func crossRackWords(e plans.Estimate) string {
+func describeCrossRack(e plans.Estimate) string {
 	if e.CrossRackBytes < 1e9 {
 		return ""
 	}
 	return "; " + phrase.Bytes(e.CrossRackBytes) + " between racks"
 }
 
-// writableWords says when the partitions that refuse writes accept them again.
-func writableWords(e plans.Estimate) string {
+// describeWritability says when the partitions that refuse writes accept them again.
+func describeWritability(e plans.Estimate) string {
 	qualifier := "about"
 	if e.UnknownSizes > 0 {
 		qualifier = "at least"
@@ -368,26 +368,26 @@ func writableWords(e plans.Estimate) string {
 		partitions, qualifier, formatSeconds(e.WritableSeconds))
 }
 
-// copiesWords says how many replicas a plan copies. The proven minimum covers only the placement rules, so it
+// describeCopies says how many replicas a plan copies. The proven minimum covers only the placement rules, so it
 // is left out if some copies are made to even out the load.
-func copiesWords(p *plans.Plan) string {
+func describeCopies(p *plans.Plan) string {
 	copies := p.Optimality.ReplicaCopies
-	words := phrase.Count(copies.Planned, "replica") + " (" + copySizeWords(p) + ")"
+	words := phrase.Count(copies.Planned, "replica") + " (" + describeCopySize(p) + ")"
 	switch {
 	case p.Balance == nil || p.Balance.Copies == 0:
-		return words + lowerBoundWords(copies)
+		return words + describeLowerBound(copies)
 	case p.Balance.Copies == copies.Planned:
 		return words + " for balance"
 	}
 	return fmt.Sprintf("%s, %d of them for balance", words, p.Balance.Copies)
 }
 
-// balanceWords says how far the brokers are from their shares, before and after a plan.
-func balanceWords(b *plans.Balance) string {
+// describeBalance says how far the brokers are from their shares, before and after a plan.
+func describeBalance(b *plans.Balance) string {
 	var parts []string
 	for _, m := range b.Measures {
 		change := arrow(fmt.Sprintf("±%.0f", m.BeforePercent), fmt.Sprintf("±%.0f", m.AfterPercent))
-		parts = append(parts, fmt.Sprintf("%s %s %%", m.Measure.Words(), change))
+		parts = append(parts, fmt.Sprintf("%s %s %%", m.Measure.Describe(), change))
 	}
 	words := fmt.Sprintf("Brokers differ from an even share by: %s (tolerance ±%g %%)",
 		strings.Join(parts, ", "), b.TolerancePercent)
@@ -406,7 +406,7 @@ func negligibleMeasures(b *plans.Balance) (names []string) {
 	for _, m := range b.Measures {
 		// The planner names an obstacle for each excess that matters. An excess without one is too small to matter.
 		if m.AfterPercent > b.TolerancePercent && m.Obstacle == "" {
-			names = append(names, m.Measure.Words())
+			names = append(names, m.Measure.Describe())
 		}
 	}
 	return names

@@ -34,9 +34,9 @@ type gain struct {
 	words string
 }
 
-// gainWords returns words such as "load rises most on broker 3: 29 -> 59 GB, disk 71 -> 82 %", or "" if no broker
+// describeGains returns words such as "load rises most on broker 3: 29 -> 59 GB, disk 71 -> 82 %", or "" if no broker
 // gains notably. Brokers with the same figures are named together.
-func gainWords(p *plans.Plan) string {
+func describeGains(p *plans.Plan) string {
 	if !p.MovesReplicasOrLeaders() {
 		return ""
 	}

@@ -106,8 +106,8 @@ func (c *cost) add(other cost) {
 	c.changesPartitions = c.changesPartitions || other.changesPartitions
 }
 
-// words describes the work on replicas and on leaders. Each text can be "".
-func (c *cost) words() (replicas, leaders string) {
+// describe describes the work on replicas and on leaders. Each text can be "".
+func (c *cost) describe() (replicas, leaders string) {
 	// A copy usually replaces a replica, so the removals would count the same moves again.
 	replicas = cmp.Or(CountIfAny("copies %s"+sizeSuffix(c.bytes), c.copies, "replica"),
 		CountIfAny("removes %s", c.removals, "replica"))
@@ -294,7 +294,7 @@ func (o *object) describe(p *plans.Plan, notices []diag.Diagnostic) {
 		}
 	}
 	if o.change != nil && o.change.InEffect != "" {
-		o.rows = append(o.rows, row{section: ordinary, text: inEffectWords(o.change.InEffect), isFigure: true})
+		o.rows = append(o.rows, row{section: ordinary, text: describeLimitInEffect(o.change.InEffect), isFigure: true})
 	}
 	if p.Review == nil && len(o.edits) > 0 { // A review has an error instead.
 		if c := o.edits[0].Values; c != nil && c.LosesData() && !c.AllowDataLoss {
@@ -304,7 +304,7 @@ func (o *object) describe(p *plans.Plan, notices []diag.Diagnostic) {
 	isRefused := slices.ContainsFunc(notices, func(d diag.Diagnostic) bool { return d.Code == "data_loss" })
 	for _, d := range lists.Filter(notices, describesDeletedRecords) {
 		if o.verb == deletes && o.change != nil {
-			words := valueWords(*o.change)
+			words := describeSettings(*o.change)
 			if len(o.stakes) == 0 {
 				words = slices.Insert(words, 0, "size "+cmp.Or(o.change.HeldSize, "unknown"))
 			}
@@ -322,13 +322,13 @@ const irreversible = " (cannot be undone)"
 func (o *object) describeEdit(e *plans.Edit, loss string) {
 	switch {
 	case e.ACL != nil:
-		s, text := aclEditWords(e)
+		s, text := describeACLEdit(e)
 		o.add(s, e.Key, "", text)
 	case e.Value != nil:
 		o.describeValue(e, loss)
 		return
 	case o.verb == creates && e.Field == plans.FieldExists:
-		o.add(ordinary, e.Key, "", strings.Join(newTopicWords(e.Change), ", "))
+		o.add(ordinary, e.Key, "", strings.Join(describeNewTopic(e.Change), ", "))
 	case o.verb == creates:
 	case o.verb == deletes:
 		o.addLoss("all of its records", e.Change.Stake)
@@ -338,7 +338,7 @@ func (o *object) describeEdit(e *plans.Edit, loss string) {
 	case e.Field == plans.FieldReplicationFactor:
 		o.add(ordinary, e.Key, "replication factor", arrow(e.Before, e.After))
 	case e.Config != nil:
-		o.add(ordinary, e.Key, quoteIfNeeded(e.Item), configWords(plans.Update, e.Config))
+		o.add(ordinary, e.Key, quoteIfNeeded(e.Item), describeConfigChange(plans.Update, e.Config))
 		o.describeLoss(loss, e.Config.DataLoss, e.Config.Stake)
 		return
 	}
@@ -358,18 +358,18 @@ func (o *object) describeLoss(reviewed, planned string, stake plans.Stake) {
 // describeValue is describeEdit for a plain value.
 func (o *object) describeValue(e *plans.Edit, loss string) {
 	v := e.Value
-	r := row{section: ordinary, key: e.Key, name: e.Item, text: valueEditWords(e.Values, v)}
+	r := row{section: ordinary, key: e.Key, name: e.Item, text: describeValueEdit(e.Values, v)}
 	if e.Address.IsLogin() && v.After == nil {
 		r.section = revoking
 	} else if e.Address.IsLogin() { // Whoever has the new password gets the user's access.
 		r.section, r.isReplacement = granting, v.Before != nil
 	}
 	o.rows = append(o.rows, r)
-	o.describeLoss(loss, v.LossWords(), v.Stake)
+	o.describeLoss(loss, v.DescribeLoss(), v.Stake)
 	if v.InEffect != "" {
-		o.explain(ordinary, inEffectWords(v.InEffect))
+		o.explain(ordinary, describeLimitInEffect(v.InEffect))
 	}
-	inherited := row{section: ordinary, text: inheritedWords(v)}
+	inherited := row{section: ordinary, text: describeInheritors(v)}
 	if len(v.Topics) > layout.FoldNames {
 		inherited.allTopics = v.Topics
 	}
@@ -390,7 +390,7 @@ func (o *object) describeKey(k *plans.KeyChange, isLive bool) {
 	case k.Field == plans.FieldACL && k.Matches && isLive && k.After != "":
 		o.add(ordinary, k.Key, "", k.Item)
 	case k.Field == plans.FieldACL:
-		s, text := aclWords(k.Item, k.Deny, k.After != "")
+		s, text := describeACL(k.Item, k.Deny, k.After != "")
 		o.add(s, k.Key, "", text)
 	case k.Item == plans.DeletePassword && k.Revokes():
 		o.add(revoking, k.Key, "", "delete_password = true: it loses any SCRAM password")
@@ -403,7 +403,7 @@ func (o *object) describeKey(k *plans.KeyChange, isLive bool) {
 	case k.Field == plans.FieldAbsent:
 		o.add(ordinary, k.Key, "", "is no longer declared absent")
 	case k.Field == plans.FieldExists:
-		if words := o.existenceWords(k, isLive); words != "" {
+		if words := o.describeExistence(k, isLive); words != "" {
 			o.add(ordinary, k.Key, "", words)
 		}
 	case k.Address.IsLogin() && k.After == k.Show(plans.Absent) && !k.Matches:
@@ -449,8 +449,8 @@ func allowsLockout(k plans.KeyChange) bool {
 	return k.Field == plans.FieldConsent && k.Item == "allow_cluster_lockout" && k.After != ""
 }
 
-// existenceWords says that a topic's block is added or removed, or returns "" if that is evident.
-func (o *object) existenceWords(k *plans.KeyChange, isLive bool) string {
+// describeExistence says that a topic's block is added or removed, or returns "" if that is evident.
+func (o *object) describeExistence(k *plans.KeyChange, isLive bool) string {
 	switch {
 	case o.verb == adopts:
 		return ""
@@ -466,17 +466,17 @@ func (o *object) existenceWords(k *plans.KeyChange, isLive bool) string {
 	return "is no longer declared"
 }
 
-// aclEditWords is aclWords for an edit. A grant that gives way to a wider one is no revocation.
-func aclEditWords(e *plans.Edit) (section, string) {
+// describeACLEdit is describeACL for an edit. A grant that gives way to a wider one is no revocation.
+func describeACLEdit(e *plans.Edit) (section, string) {
 	if e.After != plans.Present && e.Access.Widens(*e.ACL) {
 		return ordinary, e.Item + " is replaced by a wider grant"
 	}
-	return aclWords(e.Item, e.ACL.Deny, e.After == plans.Present)
+	return describeACL(e.Item, e.ACL.Deny, e.After == plans.Present)
 }
 
-// aclWords describes an ACL that is added or removed. Its section shows the effect on access, so that of a new DENY
+// describeACL describes an ACL that is added or removed. Its section shows the effect on access, so that of a new DENY
 // rule is revoking.
-func aclWords(acl string, denies, isAdded bool) (section, string) {
+func describeACL(acl string, denies, isAdded bool) (section, string) {
 	switch {
 	case denies && isAdded:
 		return revoking, acl + " is added"
@@ -488,9 +488,9 @@ func aclWords(acl string, denies, isAdded bool) (section, string) {
 	return revoking, acl + " is revoked"
 }
 
-// newTopicWords describes each setting of a new topic, such as "partitions 6".
-func newTopicWords(c *plans.Change) []string {
-	words := valueWords(*c)
+// describeNewTopic describes each setting of a new topic, such as "partitions 6".
+func describeNewTopic(c *plans.Change) []string {
+	words := describeSettings(*c)
 	if c.InheritedMinISR > 0 {
 		words = append(words, fmt.Sprintf("%s %d (default)", state.MinISRConfig, c.InheritedMinISR))
 	}
@@ -500,7 +500,7 @@ func newTopicWords(c *plans.Change) []string {
 	return words
 }
 
-// newConfigWords returns a config with its new value, such as "retention.ms 14 days".
-func newConfigWords(k *plans.ConfigChange) string {
+// describeNewConfig returns a config with its new value, such as "retention.ms 14 days".
+func describeNewConfig(k *plans.ConfigChange) string {
 	return quoteIfNeeded(k.Name) + " " + readableValue(k.Name, k.After, k.AfterSource)
 }

@@ -25,8 +25,8 @@ func changedBlocks(p *plans.Plan) []config.BlockChange {
 	return p.Review.Blocks
 }
 
-// blockWords describes changes of blocks, such as `changes the apply block, removes policy "naming"`.
-func blockWords(blocks []config.BlockChange) string {
+// describeBlocks describes changes of blocks, such as `changes the apply block, removes policy "naming"`.
+func describeBlocks(blocks []config.BlockChange) string {
 	if len(blocks) > 2 {
 		return "changes ballast's own settings"
 	}
@@ -70,9 +70,9 @@ func blockDiff(blocks []config.BlockChange, width int) []string {
 	return out
 }
 
-// outsideWords returns a line that counts the differences and errors outside the scope of a plan, or "" if
+// describeOutsideScope returns a line that counts the differences and errors outside the scope of a plan, or "" if
 // there are none.
-func outsideWords(p *plans.Plan, o layout.Options) string {
+func describeOutsideScope(p *plans.Plan, o layout.Options) string {
 	found := NonEmpty(CountIfAny("%s", p.Outside.Drifted, "difference"), CountIfAny("%s", p.Outside.Errors, "error"))
 	if len(found) == 0 {
 		return ""

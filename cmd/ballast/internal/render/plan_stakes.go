@@ -38,15 +38,15 @@ func (o *object) addLoss(records string, stake plans.Stake) {
 	}
 	if stake.Kind != "" {
 		o.stakes = append(o.stakes, stake)
-		o.rows = append(o.rows, row{section: ordinary, text: "at stake: " + stakeWords(stake, o.readAt), isFigure: true})
+		o.rows = append(o.rows, row{section: ordinary, text: "at stake: " + describeStake(stake, o.readAt), isFigure: true})
 	}
 }
 
-// stakeWords returns a text such as "up to 298 million of 376 million records (about 298 GB)".
-func stakeWords(s plans.Stake, readAt time.Time) string {
+// describeStake returns a text such as "up to 298 million of 376 million records (about 298 GB)".
+func describeStake(s plans.Stake, readAt time.Time) string {
 	switch s.Kind {
 	case plans.StakeNone:
-		return "no record " + dateWords(s.NotBefore, readAt)
+		return "no record " + formatDate(s.NotBefore, readAt)
 	case plans.StakeBySize:
 		return fmt.Sprintf("%s of %s (about %s)%s",
 			bytesUpTo(s.Bytes), phrase.Bytes(s.HeldBytes), records(s.Records), dailySuffix(s.BytesPerDay, 0))
@@ -63,8 +63,8 @@ func stakeWords(s plans.Stake, readAt time.Time) string {
 	return words
 }
 
-// dateWords returns "before 2027-01-09". If notBefore is zero, it names the day of the reading: "on 2027-01-04".
-func dateWords(notBefore, readAt time.Time) string {
+// formatDate returns "before 2027-01-09". If notBefore is zero, it names the day of the reading: "on 2027-01-04".
+func formatDate(notBefore, readAt time.Time) string {
 	if notBefore.IsZero() {
 		return "on " + readAt.UTC().Format(time.DateOnly)
 	}
@@ -126,9 +126,9 @@ func lossTitle(p *plans.Plan, objects []*object) string {
 	case len(stakes) < countRows(objects, losing), !lists.All(stakes, isMeasured):
 		return "deletes data"
 	case bytes == 0 && len(dates) > 0 && len(dates) == len(stakes):
-		return "can delete data (none " + dateWords(slices.MinFunc(dates, time.Time.Compare), time.Time{}) + ")"
+		return "can delete data (none " + formatDate(slices.MinFunc(dates, time.Time.Compare), time.Time{}) + ")"
 	case bytes == 0:
-		return "can delete data (none " + dateWords(time.Time{}, recentReading(p)) + ")"
+		return "can delete data (none " + formatDate(time.Time{}, recentReading(p)) + ")"
 	}
 	amount := "about " + phrase.Bytes(bytes)
 	if lists.All(stakes, isUpperBound) {

@@ -14,8 +14,8 @@ import (
 
 // This file sums up a plan in one line.
 
-// clusterWords returns the label of a cluster, or its id if it has none.
-func clusterWords(c plans.Cluster) string { return quoteIfNeeded(cmp.Or(c.Name, c.ID)) }
+// describeCluster returns the label of a cluster, or its id if it has none.
+func describeCluster(c plans.Cluster) string { return quoteIfNeeded(cmp.Or(c.Name, c.ID)) }
 
 // summary returns the last line of a plan with the given objects: its title, or why it changes nothing.
 func summary(p *plans.Plan, objects []*object) string {
@@ -37,10 +37,10 @@ func summary(p *plans.Plan, objects []*object) string {
 	case p.HasUnread():
 		line = "No changes in the parts that could be read."
 	case p.Scope.Limited && p.Summary.TopicsUnchanged == 0:
-		// unchangedWords would say "No topics are declared", but there can be declared topics outside of the scope.
+		// describeUnchanged would say "No topics are declared", but there can be declared topics outside of the scope.
 		line = "No changes."
 	default:
-		line = "No changes. " + unchangedWords(p)
+		line = "No changes. " + describeUnchanged(p)
 	}
 	return line + sideEffects(p) + refusalSuffix(p)
 }
@@ -76,14 +76,14 @@ func refusalSuffix(p *plans.Plan) string {
 	case p.Errored: // The plan can be applied, so its errors concern only a part of it.
 		return " Left out because of errors: " + phrase.List("%s", p.LeftOut()) + "."
 	case p.IsIncomplete():
-		unmet := lists.Map(p.UnmetAddresses(), plans.Address.Words)
+		unmet := lists.Map(p.UnmetAddresses(), plans.Address.Describe)
 		return " Apply cannot make all the declared changes to " + phrase.List("%s", unmet) + "."
 	}
 	return ""
 }
 
-// unchangedWords says how many topics a plan without changes has compared.
-func unchangedWords(p *plans.Plan) string {
+// describeUnchanged says how many topics a plan without changes has compared.
+func describeUnchanged(p *plans.Plan) string {
 	s := p.Summary
 	if s.TopicsUnchanged == 0 {
 		return "No topics are declared."

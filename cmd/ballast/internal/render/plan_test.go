@@ -417,13 +417,13 @@ func TestALongValueThatStaysTheSameShowsItsNewSource(t *testing.T) {
 	pin := plans.ConfigChange{
 		Name: "k", Before: long, BeforeSource: state.SourceDefault, After: long, AfterSource: state.SourceTopic, Pins: true,
 	}
-	assert.Contains(t, unwrapped(configWords(plans.Update, &pin)), "(default) -> ")
-	assert.Contains(t, unwrapped(configWords(plans.Update, &pin)), "(now set on the topic)")
+	assert.Contains(t, unwrapped(describeConfigChange(plans.Update, &pin)), "(default) -> ")
+	assert.Contains(t, unwrapped(describeConfigChange(plans.Update, &pin)), "(now set on the topic)")
 	reset := plans.ConfigChange{
 		Name: "k", Before: long, BeforeSource: state.SourceTopic, After: long, AfterSource: state.SourceDefault,
 	}
-	assert.Contains(t, unwrapped(configWords(plans.Update, &reset)), " -> ")
-	assert.Contains(t, unwrapped(configWords(plans.Update, &reset)), "(default)")
+	assert.Contains(t, unwrapped(describeConfigChange(plans.Update, &reset)), " -> ")
+	assert.Contains(t, unwrapped(describeConfigChange(plans.Update, &reset)), "(default)")
 }
 
 func TestNarrowTerminalsLoseTheLeastImportantColumns(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 func Text(w io.Writer, p *plans.Plan, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		if !o.Quiet && !p.Empty() {
-			t.Line("Plan for cluster %s as of %s", clusterWords(p.Cluster), timestamp(p.Cluster.TakenAt))
+			t.Line("Plan for cluster %s as of %s", describeCluster(p.Cluster), timestamp(p.Cluster.TakenAt))
 			t.Blank()
 		}
 		objects := objectsOf(p)
@@ -31,7 +31,7 @@ func Text(w io.Writer, p *plans.Plan, o layout.Options) error {
 			t.Tables(planLogDirs(p))
 			t.Facts(costFacts(p, o.Full))
 		}
-		if words := outsideWords(p, t.Options); words != "" {
+		if words := describeOutsideScope(p, t.Options); words != "" {
 			t.Verbatim("%s", words)
 		}
 		writePlanNotices(t, p)
@@ -119,7 +119,7 @@ func writeAssignments(t *layout.Writer, c plans.Change) {
 			padding := strings.Repeat(" ", longest-layout.Width(string(before[i])))
 			replicas = before[i] + layout.Raw(padding) + " -> " + replicaList(t, a.After, a.Before, layout.Green)
 		}
-		rows.Add(fmt.Sprint("partition ", a.Partition), replicas, t.Paint(layout.Dim, assignmentWords(c, a)))
+		rows.Add(fmt.Sprint("partition ", a.Partition), replicas, t.Paint(layout.Dim, describeAssignment(c, a)))
 	}
 	t.Table(indent, rows)
 	if rest := len(c.Assignments) - n; rest > 0 {

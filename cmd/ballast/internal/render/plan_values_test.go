@@ -101,5 +101,5 @@ func TestStepsCountQuotasButNotTheBrokerDefaults(t *testing.T) {
 		{Kind: plans.SetValues, Address: "broker_defaults"},
 		{Kind: plans.SetValues, Address: "quota.User:app"},
 	}
-	assert.Equal(t, "change broker_defaults, change 1 quota", stepsWords(steps))
+	assert.Equal(t, "change broker_defaults, change 1 quota", describeSteps(steps))
 }

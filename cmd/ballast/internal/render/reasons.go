@@ -24,7 +24,7 @@ func joinByReason[T any](o layout.Options, entries []T, split func(*T) (*plans.K
 		key, reason := split(&entry)
 		return [2]string{string(key.Address), reason}
 	}
-	isWholeObject := func(k plans.Key) bool { return k.Words() == k.Address.Words() }
+	isWholeObject := func(k plans.Key) bool { return k.Describe() == k.Address.Describe() }
 	return lists.Map(lists.GroupBy(entries, likeness), func(alike []T) T {
 		joined, keys := alike[0], lists.Map(alike, keyOf)
 		switch key, _ := split(&joined); {

@@ -34,7 +34,7 @@ func Report(w io.Writer, a Outcome, o layout.Options) error {
 	if len(a.Merges) > 1 {
 		m.say("This job has worked on several commits:")
 		lines := lists.Map(a.Merges, func(c journal.Merge) string {
-			return fmt.Sprintf("%.12s: %s.", c.Commit, cmp.Or(addressWords(c.Changed, c.MoreChanged > 0), nothingToApply))
+			return fmt.Sprintf("%.12s: %s.", c.Commit, cmp.Or(describeAddresses(c.Changed, c.MoreChanged > 0), nothingToApply))
 		})
 		m.paragraphs(normal, "\n", listItems(lines, "commit", o)...)
 	}
@@ -75,7 +75,7 @@ func ResultComment(a Outcome, r merge.Result, o layout.Options) string {
 		m.say("%s", r.LeftOut)
 	}
 	if len(r.Earlier) > 0 {
-		m.say("At the time of this comment: %s", earlierWorkWords(r.Earlier, a.Result, o))
+		m.say("At the time of this comment: %s", describeEarlierWork(r.Earlier, a.Result, o))
 	} else if stopped := a.Result; r.IsFinal() && stopped.Reason != "" && !stopped.Finished && !a.IsHandedOver {
 		m.say("The job has not finished all its work: %s.", phrase.JoinLines(stopped.Reason))
 	}
@@ -85,7 +85,7 @@ func ResultComment(a Outcome, r merge.Result, o layout.Options) string {
 // addOwnState adds what a pull request still lacks, and what to do about it.
 func addOwnState(m *markdown, run apply.Result, r merge.Result, o layout.Options) {
 	if len(r.Running) > 0 {
-		m.say("The job has begun to change %s. This comment will show the result.", addressWords(r.Running, false))
+		m.say("The job has begun to change %s. This comment will show the result.", describeAddresses(r.Running, false))
 	}
 	if r.IsHandedOver {
 		m.say(needsNoRestart)
@@ -102,7 +102,7 @@ func addOwnState(m *markdown, run apply.Result, r merge.Result, o layout.Options
 			remedies = append(remedies, nextCommands(run)...)
 		}
 	}
-	changed := addressWords(r.Changed, r.HasMoreChanges)
+	changed := describeAddresses(r.Changed, r.HasMoreChanges)
 	switch {
 	case len(remedies) > 0:
 		m.outline(vital, o, outline{{remedies: remedies}})
@@ -128,9 +128,9 @@ func (m *markdown) say(format string, args ...any) {
 	m.paragraphs(vital, "", layout.Prose(truncateTo(2*maxMessageLength, phrase.OneLine(fmt.Sprintf(format, args...)))))
 }
 
-func addressWords(addresses []plans.Address, hasMore bool) string {
+func describeAddresses(addresses []plans.Address, hasMore bool) string {
 	n := min(len(addresses), layout.FoldItems)
-	words := strings.Join(lists.Map(addresses[:n], plans.Address.Words), ", ")
+	words := strings.Join(lists.Map(addresses[:n], plans.Address.Describe), ", ")
 	if hasMore || n < len(addresses) {
 		words += " and others"
 	}

@@ -70,9 +70,9 @@ func inRacks(n int) string {
 	return " in " + phrase.Count(n, "rack")
 }
 
-// needWords describes each need, by its code. Only producers and consumers have a Rate, so only their texts have
+// needText describes each need, by its code. Only producers and consumers have a Rate, so only their texts have
 // a %s for it.
-var needWords = map[string]string{
+var needText = map[string]string{
 	"producers": "producers, at %s/s per partition",
 	"consumers": "consumers, at %s/s per partition",
 	"members":   "members of the largest consumer group",
@@ -82,7 +82,7 @@ var needWords = map[string]string{
 func writeNeeds(t *layout.Writer, r *sizing.Report) {
 	rows := layout.NewTable(layout.Left("needed by"), layout.Right("minimum partitions"))
 	for _, n := range r.Needs {
-		words := needWords[n.Code]
+		words := needText[n.Code]
 		if n.Rate > 0 {
 			words = fmt.Sprintf(words, phrase.Bytes(n.Rate))
 		}
@@ -90,12 +90,12 @@ func writeNeeds(t *layout.Writer, r *sizing.Report) {
 	}
 	t.Table("  ", rows)
 	t.Blank()
-	t.Line("%s", t.Paint(layout.Bold, phrase.Count(r.Partitions, "partition")+multipleWords(r)))
+	t.Line("%s", t.Paint(layout.Bold, phrase.Count(r.Partitions, "partition")+formatMultiple(r)))
 	t.Blank()
 }
 
-// multipleWords returns a suffix that says why the number of partitions was rounded up, or "".
-func multipleWords(r *sizing.Report) string {
+// formatMultiple returns a suffix that says why the number of partitions was rounded up, or "".
+func formatMultiple(r *sizing.Report) string {
 	const evenLeaders = ": a multiple of the %s, so that each leads the same number of partitions"
 	switch r.MultipleOf {
 	case sizing.OfBrokers:

@@ -109,7 +109,7 @@ func isSymptom(d diag.Diagnostic) bool {
 
 func writeProgress(t *layout.Writer, d *status.Report) {
 	writePause(t, d.Pause)
-	if words := applyWords(d); words != "" {
+	if words := describeApply(d); words != "" {
 		t.Wrapped("", words)
 		t.Blank()
 	}
@@ -186,7 +186,7 @@ func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) 
 	// A running apply holds the journal's lock, and status reads the lock only if an apply is unfinished. Then:
 	//   - If the lock cannot be read, the apply may be running.
 	//   - If nobody holds the lock, the apply has stopped.
-	//   - If somebody holds the lock, the apply is running. That needs no warning, and applyWords reports it.
+	//   - If somebody holds the lock, the apply is running. That needs no warning, and describeApply reports it.
 	mayBeRunning := d.IsUnread(state.PartLock)
 	seemsStopped := d.Unfinished && d.Holder == nil
 	if mayBeRunning {
@@ -214,8 +214,8 @@ func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) 
 	return out
 }
 
-// applyWords says who runs an unfinished apply and how far it has come, or returns "".
-func applyWords(d *status.Report) string {
+// describeApply says who runs an unfinished apply and how far it has come, or returns "".
+func describeApply(d *status.Report) string {
 	var lines []string
 	isRunning := d.Holder != nil // A running apply holds the journal's lock.
 	if d.Unfinished && isRunning {
@@ -255,7 +255,7 @@ func heavyPartitions(d *status.Report) (out []layout.TitledTable) {
 func partitionLoads(list []status.PartitionLoad) (t layout.Table) {
 	type row = status.PartitionLoad
 	layout.AddColumn(&t, list, layout.Left("partition"), func(p row) any { return partitionName(p.Topic, p.Partition) })
-	layout.AddColumn(&t, list, layout.Right("size"), func(p row) any { return sizeWords(p.Bytes) })
+	layout.AddColumn(&t, list, layout.Right("size"), func(p row) any { return formatSize(p.Bytes) })
 	if slices.ContainsFunc(list, func(p row) bool { return p.WriteRate != nil }) {
 		writes := func(p row) any { return rateOrUnknown(p.WriteRate, p.Approximate) }
 		reads := func(p row) any { return rateOrUnknown(p.ReadRate, p.Approximate) }
@@ -320,7 +320,7 @@ func writeMoves(t *layout.Writer, r *status.Report) {
 		change := moveChange(m.Adding, m.Removing)
 		startedBy := initiator(m.Ours, r.OwnerOfOthers)
 		for _, c := range m.Copies {
-			rows.Add(name, change, int32(c.Broker), copiedWords(c), measuredRate(c.Rate), secondsLeft(c.Left), startedBy)
+			rows.Add(name, change, int32(c.Broker), describeCopiedBytes(c), measuredRate(c.Rate), secondsLeft(c.Left), startedBy)
 			// Only a move's first row has its name and its change.
 			name = ""
 			change = ""
@@ -345,7 +345,7 @@ func hasIdleCopy(m status.Move) bool {
 	})
 }
 
-func copiedWords(c status.Copy) string {
+func describeCopiedBytes(c status.Copy) string {
 	switch {
 	case !c.Alive:
 		return "broker is down"

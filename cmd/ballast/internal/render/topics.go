@@ -33,7 +33,7 @@ func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 		}
 		line := phrase.Count(len(r.Topics), "topic") + ", " + phrase.Count(sum.Partitions, "partition")
 		if sum.Bytes != nil {
-			line += ", " + sizeWords(sum.Bytes) + " (" + sizeWords(sum.StoredBytes) + " with all replicas)"
+			line += ", " + formatSize(sum.Bytes) + " (" + formatSize(sum.StoredBytes) + " with all replicas)"
 		}
 		t.Paragraph(layout.Bold, line+".")
 	})
@@ -82,7 +82,7 @@ func writeTopicDetails(t *layout.Writer, d *topics.Details) {
 			notes = append(notes, "a move "+moveChange(p.Adding, p.Removing))
 		}
 		rows.Add(p.ID, leaderName(p.Leader), fmt.Sprint(p.Replicas), fmt.Sprint(p.ISR),
-			sizeWords(p.Bytes), strings.Join(notes, "; "))
+			formatSize(p.Bytes), strings.Join(notes, "; "))
 	}
 	t.Table("", rows)
 	t.Blank()
@@ -93,7 +93,7 @@ func writeTopicDetails(t *layout.Writer, d *topics.Details) {
 		v := d.Config[name]
 		isOverridden := v.Source != state.SourceDefault
 		if values := d.BrokerValues[name]; values != nil {
-			configs.Add(name, plans.DisagreementWords(name, values))
+			configs.Add(name, plans.DescribeDisagreement(name, values))
 		} else if isOverridden || isBasic || t.Full {
 			configs.Add(name, exactValue(name, v.Value, v.Source))
 		}
@@ -124,7 +124,7 @@ func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []
 		func(r row) any { return quoteIfNeeded(r.Team) })
 	add(layout.Right("partitions").Optional(2), always, func(r row) any { return r.Partitions })
 	add(layout.Right("replicas").Optional(3), always, func(r row) any { return r.ReplicationFactor })
-	add(layout.Right("size"), always, func(r row) any { return sizeWords(r.Bytes) })
+	add(layout.Right("size"), always, func(r row) any { return formatSize(r.Bytes) })
 	add(layout.Right("remote"), func(r row) bool { return r.Tiered }, remoteCell)
 	add(layout.Right("writes").Optional(4),
 		func(r row) bool { return r.Writes != nil },
@@ -187,7 +187,7 @@ func remoteCell(t topics.Topic) any {
 		return "-"
 	}
 	isEstimate := t.RemoteBytes != nil && *t.RemoteBytes > 0
-	return approximately(isEstimate) + sizeWords(t.RemoteBytes)
+	return approximately(isEstimate) + formatSize(t.RemoteBytes)
 }
 
 func rateOrUnknown(bytes *int64, isApproximate bool) string {
@@ -202,9 +202,9 @@ func teamTable(list []topics.Team) (t layout.Table) {
 	layout.AddColumn(&t, list, layout.Left("team"), func(r row) any { return quoteIfNeeded(r.Name) })
 	layout.AddColumn(&t, list, layout.Right("topics"), func(r row) any { return r.Topics })
 	layout.AddColumn(&t, list, layout.Right("partitions").Optional(1), func(r row) any { return r.Partitions })
-	layout.AddColumn(&t, list, layout.Right("size"), func(r row) any { return sizeWords(r.Bytes) })
+	layout.AddColumn(&t, list, layout.Right("size"), func(r row) any { return formatSize(r.Bytes) })
 	layout.AddColumn(&t, list, layout.Right("with replicas").Optional(2),
-		func(r row) any { return sizeWords(r.StoredBytes) })
+		func(r row) any { return formatSize(r.StoredBytes) })
 	if slices.ContainsFunc(list, func(r row) bool { return r.Writes != nil }) {
 		layout.AddColumn(&t, list, layout.Right("writes"), func(r row) any { return rateOrUnknown(r.Writes, r.Approximate) })
 		layout.AddColumn(&t, list, layout.Right("reads"), func(r row) any { return rateOrUnknown(r.Reads, r.Approximate) })

@@ -17,9 +17,9 @@ import (
 // longValue is the length above which two values are shown as a diff instead of in full.
 const longValue = 60
 
-// configWords returns a config's change, such as "7 days (default) -> 14 days". A new topic has only the new value.
-// If both values are long and they differ, it returns their diff.
-func configWords(action plans.Action, k *plans.ConfigChange) string {
+// describeConfigChange returns a config's change, such as "7 days (default) -> 14 days". A new topic has only the new
+// value. If both values are long and they differ, it returns their diff.
+func describeConfigChange(action plans.Action, k *plans.ConfigChange) string {
 	after := readableValue(k.Name, k.After, k.AfterSource)
 	switch {
 	case action == plans.Create:
@@ -46,10 +46,10 @@ func showsAsDiff(k *plans.ConfigChange) bool {
 // readableValue formats a value with readable units and its source, such as "7 days (default)". If the units round the
 // value, the exact one follows: "1.0 MB (1048588, default)".
 func readableValue(name string, v *string, source state.ConfigSource) string {
-	if v == nil || plans.ConfigWords(name, *v) == *v {
+	if v == nil || plans.FormatConfigValue(name, *v) == *v {
 		return withNotes(configValue(v), "", source)
 	}
-	words, exact := plans.ConfigWords(name, *v), ""
+	words, exact := plans.FormatConfigValue(name, *v), ""
 	bytes, err := humanize.ParseBytes(words)
 	if strings.HasPrefix(words, "about ") || (err == nil && fmt.Sprint(bytes) != *v) {
 		exact = *v
@@ -59,7 +59,7 @@ func readableValue(name string, v *string, source state.ConfigSource) string {
 
 // exactValue is like readableValue, but begins with the value as Kafka has it: "604800000 (7 days, default)".
 func exactValue(name, value string, source state.ConfigSource) string {
-	words := plans.ConfigWords(name, value)
+	words := plans.FormatConfigValue(name, value)
 	if words == value {
 		words = ""
 	}

@@ -151,12 +151,12 @@ func partitionNames(list []state.TopicPartition) []string {
 	return names
 }
 
-// MoveWords describes a move in progress: "orders-0: adds broker 3, removes broker 1".
-func MoveWords(m state.OngoingReassignment) string {
+// DescribeMove describes a move in progress: "orders-0: adds broker 3, removes broker 1".
+func DescribeMove(m state.OngoingReassignment) string {
 	return partitionName(m.Topic, m.Partition) + ": " + moveChange(m.Adding, m.Removing)
 }
 
-// moveChange is like MoveWords, but leaves out the partition's name.
+// moveChange is like DescribeMove, but leaves out the partition's name.
 func moveChange(adding, removing []state.BrokerID) string {
 	var parts []string
 	if len(adding) > 0 {

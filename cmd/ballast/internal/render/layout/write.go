@@ -221,11 +221,11 @@ func (o Options) List(names []string) string {
 // Folded writes a line that says that n items were left out. It writes nothing if n is 0.
 func (t *Writer) Folded(indent string, n int, noun string) {
 	if n > 0 {
-		t.Line("%s%s", indent, FoldedWords(n, noun))
+		t.Line("%s%s", indent, DescribeFolded(n, noun))
 	}
 }
 
-// FoldedWords says that n items were left out.
-func FoldedWords(n int, noun string) string {
+// DescribeFolded says that n items were left out.
+func DescribeFolded(n int, noun string) string {
 	return "… " + phrase.Count(n, "more "+noun) + "; use -full to see all"
 }

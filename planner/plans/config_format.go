@@ -11,9 +11,9 @@ import (
 	"ballast/state"
 )
 
-// ConfigWords returns a config's value as a person would say it: "7 days" for a
+// FormatConfigValue returns a config's value as a person would say it: "7 days" for a
 // retention.ms of 604800000. A value that is no size or duration is returned unchanged.
-func ConfigWords(key, value string) string {
+func FormatConfigValue(key, value string) string {
 	n, err := strconv.ParseInt(value, 10, 64)
 	switch {
 	case err != nil:
@@ -31,17 +31,18 @@ func ConfigWords(key, value string) string {
 	return value
 }
 
-// withoutAbout makes results of ConfigWords equal if they seem to be one value, as "7 days" and "about 7 days" do.
+// withoutAbout makes results of FormatConfigValue equal if they seem to be one value, as "7 days" and "about 7 days"
+// do.
 func withoutAbout(words string) string { return strings.TrimPrefix(words, "about ") }
 
-// Words returns the change as a person would say it: "retention.ms changes from
+// Describe returns the change as a person would say it: "retention.ms changes from
 // 30 days to 7 days".
-func (c *ConfigChange) Words() string {
+func (c *ConfigChange) Describe() string {
 	words := func(value *string) string {
 		if value == nil {
 			return "the brokers' default (unknown, or not the same on all)"
 		}
-		return ConfigWords(c.Name, *value)
+		return FormatConfigValue(c.Name, *value)
 	}
 	before, after := words(c.Before), words(c.After)
 	valuesDiffer := c.Before != nil && c.After != nil && *c.Before != *c.After
@@ -59,8 +60,8 @@ func (c *ConfigChange) DescribeDrift(subject string) string {
 		switch {
 		case value == nil || needsQuotes(*value):
 			return state.QuoteValue(value)
-		case ConfigWords(c.Name, *value) != *value:
-			return *value + " (" + ConfigWords(c.Name, *value) + ")"
+		case FormatConfigValue(c.Name, *value) != *value:
+			return *value + " (" + FormatConfigValue(c.Name, *value) + ")"
 		}
 		return *value
 	}
