@@ -122,7 +122,7 @@ func TestACLsAreSentAndTheirErrorsReported(t *testing.T) {
 		t.Run(string(kind), func(t *testing.T) {
 			f := NewFixture(t, "1")
 			l := loopOf(f, plans.Step{Kind: kind, ACLs: acls})
-			checks := preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f))}
+			checks := preflight{session: f.Session, spec: f.Spec, kinds: newKinds(partsOf(f))}
 			require.ErrorContains(t, checks.preconditions(), "no authorizer", "without an authorizer")
 			f.Stub.Authorization = state.Access{Authorizer: true, ACLs: acls[:1]}
 			require.NoError(t, checks.preconditions())

@@ -64,10 +64,10 @@ type sightings struct {
 	dissenters []state.BrokerID
 }
 
-func newLagWatch(s *session.Session, job *step.Job) *lagWatch {
+func newLagWatch(s *session.Session, spec *step.Spec) *lagWatch {
 	return &lagWatch{
 		session:     s,
-		isThrottled: job.Limits.BytesPerSecond > 0,
+		isThrottled: spec.Limits.BytesPerSecond > 0,
 		watched:     map[*step.Task]*sightings{},
 		askAgain:    map[state.BrokerID]time.Time{},
 	}

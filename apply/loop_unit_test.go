@@ -29,7 +29,7 @@ import (
 
 // partsOf collects the parts of a run from a fixture.
 func partsOf(f *Fixture) parts {
-	return parts{f.Session, f.Job, f.Health, f.Disks, f.Settings, f.LeaderChanges}
+	return parts{f.Session, f.Spec, f.Health, f.Disks, f.Settings, f.LeaderChanges}
 }
 
 // loopOf gives the fixture's plan the steps, and returns a loop for it.

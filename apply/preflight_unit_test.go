@@ -57,7 +57,7 @@ func TestPreflight(t *testing.T) {
 			})
 			c.change(f)
 			code := ""
-			if err := (preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f))}).check(); err != nil {
+			if err := (preflight{session: f.Session, spec: f.Spec, kinds: newKinds(partsOf(f))}).check(); err != nil {
 				code = err.(*Refusal).Code
 			}
 			assert.Equal(t, c.refusal, code)
@@ -70,7 +70,7 @@ func TestPreflightAsksOnlyForWhatIsStillNeeded(t *testing.T) {
 	f.Stub.Old = true
 	f.Stub.Missing = []state.Permission{{Operation: state.OpAlter}}
 	f.MinISRHolds["orders"] = &plans.TemporaryMinISR{Value: 2, Before: 3} // already in effect
-	p := preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f))}
+	p := preflight{session: f.Session, spec: f.Spec, kinds: newKinds(partsOf(f))}
 	require.NoError(t, p.check())
 	p.options.Approve = func(*state.Snapshot) error { return errors.New("a policy fails") }
 	require.ErrorContains(t, p.check(), "a policy fails", "the caller's check")
@@ -94,7 +94,7 @@ func TestARefusalSaysWhatToChange(t *testing.T) {
 
 	f := NewFixture(t, "1")
 	f.Plan.Cluster.ID = "other"
-	assert.Contains(t, preflight{session: f.Session, job: f.Job}.check().(*Refusal).Remedies[0].Purpose,
+	assert.Contains(t, preflight{session: f.Session, spec: f.Spec}.check().(*Refusal).Remedies[0].Purpose,
 		"Check the bootstrap addresses", "another cluster")
 }
 
@@ -103,7 +103,7 @@ func TestPreflightKnowsAStepThatSetsValues(t *testing.T) {
 		t.Run(string(kind), func(t *testing.T) {
 			f := NewFixture(t, "1")
 			f.Plan.Steps = []plans.Step{{Kind: kind}}
-			if err := (preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f))}.knownKinds()); want == "" {
+			if err := (preflight{session: f.Session, spec: f.Spec, kinds: newKinds(partsOf(f))}.knownKinds()); want == "" {
 				require.NoError(t, err)
 			} else {
 				require.ErrorContains(t, err, want)
@@ -117,7 +117,7 @@ func TestPreflightRefusesALossThatThePlanDoesNotShow(t *testing.T) {
 	f.Plan.Assumptions.Overrides = map[string]map[string]string{"orders": f.Orders.Overrides()}
 	f.Plan.Changes = []plans.Change{{Topic: "orders", Action: plans.Update, AllowDataLoss: true,
 		Config: []plans.ConfigChange{{Name: state.RetentionMs, After: new("1"), AfterSource: state.SourceTopic}}}}
-	require.ErrorContains(t, preflight{session: f.Session, job: f.Job}.check(), "without consent", "refusal")
+	require.ErrorContains(t, preflight{session: f.Session, spec: f.Spec}.check(), "without consent", "refusal")
 }
 
 func TestPreflightNamesWhatALostJournalHasLeft(t *testing.T) {
@@ -127,7 +127,7 @@ func TestPreflightNamesWhatALostJournalHasLeft(t *testing.T) {
 	f.LeftBehind(temporary.BrokerKey(1, state.LeaderRate), "5")
 	f.LeftBehind(temporary.TopicKey("orders", state.FollowerList), "0:2")
 	f.SetConfig(state.MinISRConfig, "1")
-	p := preflight{session: f.Session, job: f.Job}
+	p := preflight{session: f.Session, spec: f.Spec}
 	require.NoError(t, p.check())
 	assert.Empty(t, f.Said(event.Warning), "with the journal")
 

@@ -79,7 +79,7 @@ type misses struct {
 
 // progress is what a job knows at one moment.
 type progress struct {
-	merge.Job
+	merge.JobState
 	applied Applied
 }
 
@@ -126,12 +126,12 @@ func pauseBefore(ctx context.Context, deadline time.Time) bool {
 }
 
 // update stores the progress of the run. It never waits.
-func (d *delivery) update(job merge.Job, applied Applied) {
-	d.latest.Store(&progress{Job: job, applied: applied})
+func (d *delivery) update(job merge.JobState, applied Applied) {
+	d.latest.Store(&progress{JobState: job, applied: applied})
 }
 
 // finish posts the results of the ended run, and returns the commits that were delivered within LockWait.
-func (d *delivery) finish(job merge.Job, applied Applied) (isDelivered map[string]bool) {
+func (d *delivery) finish(job merge.JobState, applied Applied) (isDelivered map[string]bool) {
 	d.update(job, applied)
 	d.ended = time.Now()
 	close(d.runEnded)

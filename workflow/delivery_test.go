@@ -22,7 +22,7 @@ func TestAStuckDeliveryDelaysNoRoundAndKeepsTheLockOnlyForSeconds(t *testing.T) 
 			<-response
 			return assert.AnError
 		}}
-		job := merge.Job{Decision: &merge.Decision{}, Run: apply.Result{Plan: &plans.Plan{}}}
+		job := merge.JobState{Decision: &merge.Decision{}, Run: apply.Result{Plan: &plans.Plan{}}}
 		d.start(t.Context())
 		d.update(job, Applied{})
 		<-isStuck
@@ -46,7 +46,7 @@ func TestAPanicWhilePostingIsOnlyAnError(t *testing.T) {
 			hasPanicked <- true
 			panic("broken")
 		}}
-		job := merge.Job{Decision: &merge.Decision{}, Run: apply.Result{Plan: &plans.Plan{}}}
+		job := merge.JobState{Decision: &merge.Decision{}, Run: apply.Result{Plan: &plans.Plan{}}}
 		d.start(t.Context())
 		d.update(job, Applied{})
 		<-hasPanicked

@@ -14,8 +14,8 @@ import (
 // One run can carry out the changes of several pull requests, and one pull request can have several commits. This file
 // gives each request the part of the run that its own commits have asked for.
 
-// Job is a job at one moment, during or after its run.
-type Job struct {
+// JobState is how far a call of `apply -changed` has got.
+type JobState struct {
 	Decision *Decision
 	// Run is what the run has done so far. After the run, it has the exit status of the whole job.
 	Run apply.Result
@@ -66,9 +66,9 @@ func (r Result) State() string {
 	return fmt.Sprint(open, len(r.Running) > 0, r.IsHandedOver, r.GivenUp != "", r.ReplacedBy != "")
 }
 
-// Results has the work of a Job by commit.
+// Results has the work of a job by commit.
 type Results struct {
-	job    Job
+	job    JobState
 	merges []journal.Merge
 	// The keys of done and open are values of journal.Merge.ResultFrom.
 	done map[string][]plans.Edit
@@ -80,7 +80,7 @@ type Results struct {
 }
 
 // Results attributes the work of a job to its commits. It takes time in proportion to the size of the plan.
-func (j Job) Results() *Results {
+func (j JobState) Results() *Results {
 	cursor := *cmp.Or(j.After, &j.Decision.Cursor)
 	rs := &Results{
 		job: j, merges: cursor.Merges, notes: map[plans.Key]Note{},
@@ -255,7 +255,7 @@ func (rs *Results) isAlone(isSource map[string]bool) bool {
 
 // hasVerdictOf reports whether the ended run's verdict is true for a request that was alone in it. For example, a run
 // that has found nothing to apply does not say that the cluster already had the request's changes.
-func (j Job) hasVerdictOf(r Result) bool {
+func (j JobState) hasVerdictOf(r Result) bool {
 	passes := j.Run.Exit == apply.ExitDone
 	switch {
 	case j.IsInterrupted:

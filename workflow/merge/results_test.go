@@ -14,7 +14,9 @@ import (
 )
 
 // resultsAfter returns the results of a job that has done nothing, and has left the given cursor.
-func resultsAfter(c journal.Cursor) *Results { return Job{Decision: &Decision{}, After: &c}.Results() }
+func resultsAfter(c journal.Cursor) *Results {
+	return JobState{Decision: &Decision{}, After: &c}.Results()
+}
 
 func TestTheEndOfOneCommitDoesNotHideTheConflictOfAnotherInItsPullRequest(t *testing.T) {
 	results := resultsAfter(journal.Cursor{
@@ -74,7 +76,7 @@ func TestTheResultOfAChangeDuringItsRun(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			test.run.Plan = plan
-			result := Job{Decision: decision, Run: test.run}.Results().Of("c")
+			result := JobState{Decision: decision, Run: test.run}.Results().Of("c")
 			assert.Len(t, result.Running, test.running)
 			assert.Len(t, result.Open, test.open)
 			assert.Equal(t, result.IsFinal(), len(result.Done) > 0)

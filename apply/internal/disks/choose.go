@@ -49,7 +49,7 @@ func (d *Disks) KeepSpaceFor(waiting []Copy) {
 	for _, c := range waiting {
 		d.keep(d.plannedDir(c.Replica), c)
 	}
-	for _, m := range d.job.Plan.LogDirMoves {
+	for _, m := range d.spec.Plan.LogDirMoves {
 		d.keep(d.Dir(m.Broker, m.To), Copy{Size: m.Size().Bytes, Turn: logDirMoveTurn})
 	}
 }
@@ -83,7 +83,7 @@ func (d *Disks) plannedDir(r Replica) *LogDir {
 	if dirs := d.Dirs[r.Broker]; len(dirs) == 1 {
 		return dirs[0]
 	}
-	return d.Dir(r.Broker, d.job.Assignment(r.TopicPartition).LogDirs.On(r.Broker))
+	return d.Dir(r.Broker, d.spec.Assignment(r.TopicPartition).LogDirs.On(r.Broker))
 }
 
 // Choose returns the log dir for a new copy, and whether the copy can start there now. It prefers the planned log dir.

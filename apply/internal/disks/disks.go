@@ -26,7 +26,7 @@ import (
 // does not check this itself. A copy that fills a log dir takes it offline, with all of its replicas.
 type Disks struct {
 	session *session.Session
-	job     *step.Job
+	spec    *step.Spec
 
 	// Dirs has every log dir that each broker has reported during the run.
 	Dirs map[state.BrokerID][]*LogDir
@@ -94,10 +94,10 @@ type Claim struct {
 }
 
 // New returns the Disks of a run, with the log dirs and replica sizes in the session's view.
-func New(s *session.Session, job *step.Job) *Disks {
+func New(s *session.Session, spec *step.Spec) *Disks {
 	d := &Disks{
 		session:    s,
-		job:        job,
+		spec:       spec,
 		Dirs:       map[state.BrokerID][]*LogDir{},
 		Logs:       map[Replica]ReplicaLog{},
 		Claims:     map[Replica]*Claim{},
@@ -151,7 +151,7 @@ func (d *Disks) storeDirs(response state.BrokerLogDirs) {
 	for _, shown := range response.Dirs {
 		dir := d.Dir(id, shown.Path)
 		if dir == nil {
-			dir = &LogDir{Broker: id, Closed: d.job.Plan.ClosesLogDir(id, shown.Path)}
+			dir = &LogDir{Broker: id, Closed: d.spec.Plan.ClosesLogDir(id, shown.Path)}
 			d.Dirs[id] = append(d.Dirs[id], dir)
 		}
 		dir.LogDir = shown
@@ -265,7 +265,7 @@ func (d *Disks) Filling(after time.Duration) (dirs []*LogDir) {
 // withHeadroom returns the free space that a copy of the given bytes needs to start. With disk_headroom = 1.2, a copy
 // of 100 GB needs 120 GB.
 func (d *Disks) withHeadroom(bytes int64) int64 {
-	return state.DiskNeeded(bytes, d.job.Limits.DiskHeadroom)
+	return state.DiskNeeded(bytes, d.spec.Limits.DiskHeadroom)
 }
 
 // minFreeBytes returns the free space that a copy in progress needs to continue. That is what it has left to copy,
@@ -307,7 +307,7 @@ func (d *Disks) Fits(dir *LogDir, size int64) bool { return d.fitsBeside(dir, si
 
 // fitsBeside is like Fits, but leaves some bytes for other copies.
 func (d *Disks) fitsBeside(dir *LogDir, size, kept int64) bool {
-	return !dir.Usable.Known || logdirs.Fits(size, d.Unclaimed(dir)-kept, d.job.Limits.DiskHeadroom)
+	return !dir.Usable.Known || logdirs.Fits(size, d.Unclaimed(dir)-kept, d.spec.Limits.DiskHeadroom)
 }
 
 // NoSpace returns the blocker of a copy that does not fit.
@@ -319,7 +319,7 @@ func (d *Disks) NoSpace(dir *LogDir, tp state.TopicPartition, size int64) *event
 	free, needed := phrase.Bytes(d.Unclaimed(dir)), phrase.Bytes(d.withHeadroom(size))
 	return event.ClusterBlocker(plans.GateDiskSpace, dir.Broker, "Free space on it.",
 		"broker %d has only %s free in log dir %q%s, but %s needs %s (disk_headroom = %g)",
-		dir.Broker, free, dir.Path, afterRefill, tp, needed, d.job.Limits.DiskHeadroom)
+		dir.Broker, free, dir.Path, afterRefill, tp, needed, d.spec.Limits.DiskHeadroom)
 }
 
 // WhyUnsafe returns the reason why not all copies into a log dir can continue, or "" if they can.
@@ -442,7 +442,7 @@ func (d *Disks) AssignNewPartitions(tasks []*step.Task) error {
 // chooseForNewPartition returns a request for each replica with a planned log dir, if its broker lets ballast choose.
 // The request names another log dir if the planned one is not open or has no space.
 func (d *Disks) chooseForNewPartition(tp state.TopicPartition) (choices []state.AlterLogDir) {
-	for _, planned := range d.job.Assignment(tp).LogDirs {
+	for _, planned := range d.spec.Assignment(tp).LogDirs {
 		emptyReplica := Copy{Replica: ReplicaOf(tp, planned.Broker)}
 		dir, _ := d.Choose(emptyReplica) // An empty replica does not wait for space.
 		if dir != nil && d.CanChoose(dir.Broker) {

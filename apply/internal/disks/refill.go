@@ -40,7 +40,7 @@ func (d *Disks) countRefill(id state.BrokerID, lagging []state.TopicPartition) {
 		if dir == nil && len(openDirs) > 0 {
 			dir = slices.MaxFunc(openDirs, d.compareUnclaimed)
 		}
-		if p := d.job.Initial.Partition(tp); p != nil && dir != nil {
+		if p := d.spec.Initial.Partition(tp); p != nil && dir != nil {
 			dir.refill += max(0, p.Size.Bytes-log.Bytes)
 		}
 	}

@@ -36,7 +36,7 @@ func (h *Health) elrOf(tp state.TopicPartition, p *state.Partition) (elr []state
 	}
 	read := h.elr.partitions[tp]
 	if read == nil || read.Leader != p.Leader || !state.SameSet(read.ISR, p.ISR) {
-		return nil, h.job.Initial.MetadataVersion.IsBefore(state.VersionWithELR)
+		return nil, h.spec.Initial.MetadataVersion.IsBefore(state.VersionWithELR)
 	}
 	return lists.SortedUnique(read.ELR), true
 }
@@ -80,18 +80,18 @@ func (h *Health) eligibleLeadersGate(tp state.TopicPartition, p *state.Partition
 // isGivenUp reports whether the configuration says that a replica never comes back. A saved plan can run without its
 // configuration, so its dead brokers count too.
 func (h *Health) isGivenUp(tp state.TopicPartition, id state.BrokerID) bool {
-	if slices.ContainsFunc(h.job.Plan.Brokers, func(b plans.Broker) bool { return b.ID == id && b.Dead }) {
+	if slices.ContainsFunc(h.spec.Plan.Brokers, func(b plans.Broker) bool { return b.ID == id && b.Dead }) {
 		return true
 	}
-	p := h.job.Initial.Partition(tp)
-	return p != nil && h.job.Declared.GivesUpReplica(h.job.Initial.Snapshot, p, id)
+	p := h.spec.Initial.Partition(tp)
+	return p != nil && h.spec.Declared.GivesUpReplica(h.spec.Initial.Snapshot, p, id)
 }
 
 // formerReplicaGate closes if a broker that should get a copy is still in the ELR: see state.Partition.FormerReplicas.
 func (h *Health) formerReplicaGate(tp state.TopicPartition, p *state.Partition, after []state.BrokerID) *event.Blocker {
 	receivers := state.Without(after, p.Replicas)
 	minISR, isMinISRKnown := h.MinISR[tp.Topic]
-	initial := h.job.Initial.Partition(tp)
+	initial := h.spec.Initial.Partition(tp)
 	mayHaveELR := !isMinISRKnown || len(p.ISR) < minISR || (initial != nil && len(initial.ELR) > 0)
 	if len(receivers) == 0 || !mayHaveELR {
 		return nil

@@ -154,7 +154,7 @@ func TestNobodyWaitsForABrokerThatWasDownBefore(t *testing.T) {
 	f := NewFixture(t, "1,2")
 	f.View.Broker(3).Alive = false
 	f.Advance(0)
-	h := health.New(f.Session, step.NewJob(f.Session, f.Plan, nil))
+	h := health.New(f.Session, step.NewSpec(f.Session, f.Plan, nil))
 	assert.Equal(t, "targets_alive, lasting", GateOf(h.TargetsGate(ParseBrokers("3"))))
 	assert.True(t, h.IsLost(&state.Partition{}, 3), "its replica is lost")
 }

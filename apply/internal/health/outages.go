@@ -103,7 +103,7 @@ func (h *Health) updateGate(g *outageGate, degraded []state.TopicPartition) {
 		// that it has found at its start, or each job would take gate_timeout.
 		g.blocker = outages[0].LastingIf(isOlderThanRun)
 		g.blocker.More, g.blocker.Outage = outages[1:], true
-		g.blocker.Until = now.Add(h.job.Limits.GateSettle.Duration()) // Each view with an outage restarts the wait.
+		g.blocker.Until = now.Add(h.spec.Limits.GateSettle.Duration()) // Each view with an outage restarts the wait.
 		if isOlderThanRun {
 			g.blocker.Why += ". An outage has held back this work since " + g.closedAt.UTC().Format(time.RFC3339)
 		}

@@ -23,7 +23,7 @@ import (
 type SetConfig struct {
 	step.Basic
 	session  *session.Session
-	job      *step.Job
+	spec     *step.Spec
 	health   *health.Health
 	settings *settings.Settings
 
@@ -34,8 +34,8 @@ type SetConfig struct {
 var _ step.Destroyer = (*SetConfig)(nil)
 
 // NewSetConfig returns the kind for one run.
-func NewSetConfig(s *session.Session, job *step.Job, h *health.Health, temp *settings.Settings) *SetConfig {
-	return &SetConfig{session: s, job: job, health: h, settings: temp}
+func NewSetConfig(s *session.Session, spec *step.Spec, h *health.Health, temp *settings.Settings) *SetConfig {
+	return &SetConfig{session: s, spec: spec, health: h, settings: temp}
 }
 
 func (*SetConfig) Info() step.Info {
@@ -60,10 +60,10 @@ func (k *SetConfig) Unconsented(s *plans.Step, live *state.Snapshot) string {
 	switch topic := live.Topic(s.Topic); {
 	case topic == nil:
 		return "the metadata no longer shows it"
-	case k.job.IsRecreated(topic):
+	case k.spec.IsRecreated(topic):
 		return step.Recreated.Why
 	}
-	return strings.Join(plans.UnconsentedLosses(k.job.Changes[s.Topic], live), "; ")
+	return strings.Join(plans.UnconsentedLosses(k.spec.Changes[s.Topic], live), "; ")
 }
 
 func (k *SetConfig) Read(tasks []*step.Task) (err error) {
@@ -186,14 +186,14 @@ func (k *SetConfig) Gate(t *step.Task) *event.Blocker {
 		return nil // The task still does not start, because Admit holds it back.
 	}
 	before := k.shown[temporary.MinISRKey(t.Topic)].Number()
-	if topic := k.job.Initial.Topic(t.Topic); topic != nil && topic.Inherits(state.MinISRConfig) {
+	if topic := k.spec.Initial.Topic(t.Topic); topic != nil && topic.Inherits(state.MinISRConfig) {
 		// The brokers can disagree, and the one that has responded can have the highest value.
-		before = min(before, cmp.Or(state.NewInheritance(k.job.Initial.Snapshot).LowestMinISR(topic), before))
+		before = min(before, cmp.Or(state.NewInheritance(k.spec.Initial.Snapshot).LowestMinISR(topic), before))
 	}
 	after := k.minISRAfter(t.Topic, change)
 	isDenied := func(u state.Unread) bool { return u.What == state.PartBrokerConfig && u.Cause.IsDenial() }
 	isAfterUnknown := after == 0
-	if isAfterUnknown && slices.ContainsFunc(k.job.Initial.Unread, isDenied) {
+	if isAfterUnknown && slices.ContainsFunc(k.spec.Initial.Unread, isDenied) {
 		blocker := health.MinISRUnknown(t.Topic)
 		blocker.Lasting = true // Waiting does not help: ballast lacks the permission to read the inherited value.
 		return blocker
@@ -209,7 +209,7 @@ func (k *SetConfig) minISRAfter(topic string, change *plans.StepConfig) int {
 	// The change removes the override, so the topic will inherit the default of the brokers.
 	inherited := k.health.InheritedMinISR(topic)
 	// The step was made from this entry of the plan. The entry's After is the default that the planner expected.
-	expected := k.job.Changes[topic].Changed(change.Name).After
+	expected := k.spec.Changes[topic].Changed(change.Name).After
 	isInheritedUnknown := inherited == 0
 	if isInheritedUnknown && expected != nil {
 		// The planner can know the default even without the permission to read broker configs, by inferring it from other

@@ -16,7 +16,7 @@ import (
 // planConfig returns a SetConfig kind and its task that changes one config of "orders". The kind
 // has already read the live value.
 func planConfig(f *Fixture, c plans.StepConfig) (*SetConfig, *step.Task) {
-	k := NewSetConfig(f.Session, f.Job, f.Health, f.Settings)
+	k := NewSetConfig(f.Session, f.Spec, f.Health, f.Settings)
 	t := TaskOf(k, &plans.Step{Topic: "orders", Config: []plans.StepConfig{c}})
 	require.NoError(f.T, k.Read([]*step.Task{t}))
 	return k, t

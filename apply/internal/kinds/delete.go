@@ -20,14 +20,14 @@ import (
 type DeleteTopic struct {
 	step.Basic
 	session *session.Session
-	job     *step.Job
+	spec    *step.Spec
 }
 
 var _ step.Destroyer = (*DeleteTopic)(nil)
 
 // NewDeleteTopic returns the kind for one run.
-func NewDeleteTopic(s *session.Session, job *step.Job) *DeleteTopic {
-	return &DeleteTopic{session: s, job: job}
+func NewDeleteTopic(s *session.Session, spec *step.Spec) *DeleteTopic {
+	return &DeleteTopic{session: s, spec: spec}
 }
 
 func (*DeleteTopic) Info() step.Info {
@@ -47,7 +47,7 @@ func (k *DeleteTopic) Check(t *step.Task) step.Observation {
 	topic := k.session.View.Topic(t.Topic)
 	// A client can auto-create the topic again right after its deletion. The old topic is gone, so the task is done.
 	wasRequested := t.Ours
-	if topic == nil || (wasRequested && k.job.IsRecreated(topic)) {
+	if topic == nil || (wasRequested && k.spec.IsRecreated(topic)) {
 		return step.Completed
 	}
 	return step.NotStarted
@@ -62,7 +62,7 @@ func (*DeleteTopic) Destroys(*plans.Step) bool { return true }
 // Unconsented returns why the plan's consent does not cover deleting the live topic, or "" if it does. It can
 // read the topic's offsets from the cluster.
 func (k *DeleteTopic) Unconsented(s *plans.Step, live *state.Snapshot) string {
-	if k.job.Plan.Hosted() {
+	if k.spec.Plan.Hosted() {
 		// Hosted clusters often deny everybody the request DescribeLogDirs, which gives the sizes of topics. After this
 		// call, such a cluster counts as one that offers no sizes, instead of one whose sizes could not be read.
 		live = live.Hosted()
@@ -77,7 +77,7 @@ func (k *DeleteTopic) Unconsented(s *plans.Step, live *state.Snapshot) string {
 // so consent to an unknown size skips no other check. A topic with tiered storage needs its own consent, because its
 // remote records are in no log dir and cannot be measured.
 func (k *DeleteTopic) whyNotDeletable(s *plans.Step, live *state.Snapshot) string {
-	change := k.job.Changes[s.Topic]
+	change := k.spec.Changes[s.Topic]
 	offersNoSizes := live.Lacks(state.DescribeLogDirsAPI)
 	t := live.Topic(s.Topic)
 	switch {
@@ -85,7 +85,7 @@ func (k *DeleteTopic) whyNotDeletable(s *plans.Step, live *state.Snapshot) strin
 		return "the plan has no max_bytes for it"
 	case t == nil:
 		return "the metadata no longer shows it"
-	case k.job.IsRecreated(t):
+	case k.spec.IsRecreated(t):
 		return step.Recreated.Why
 	case !s.AllowRemote && t.Config == nil:
 		return "its configs cannot be read, so it may use tiered storage"

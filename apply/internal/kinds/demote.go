@@ -30,7 +30,7 @@ import (
 type Demote struct {
 	step.Basic
 	session       *session.Session
-	job           *step.Job
+	spec          *step.Spec
 	health        *health.Health
 	leaderChanges *step.LeaderBudget
 
@@ -39,8 +39,8 @@ type Demote struct {
 }
 
 // NewDemote returns the kind for one run.
-func NewDemote(s *session.Session, job *step.Job, h *health.Health, leaders *step.LeaderBudget) *Demote {
-	return &Demote{session: s, job: job, health: h, leaderChanges: leaders, cordons: newCordonLifter(s, job.Plan)}
+func NewDemote(s *session.Session, spec *step.Spec, h *health.Health, leaders *step.LeaderBudget) *Demote {
+	return &Demote{session: s, spec: spec, health: h, leaderChanges: leaders, cordons: newCordonLifter(s, spec.Plan)}
 }
 
 func (*Demote) Info() step.Info {
@@ -79,7 +79,7 @@ func (k *Demote) Check(t *step.Task) step.Observation {
 	case k.session.View.MovesUnknown:
 		return step.Unreadable("the moves in progress cannot be read")
 	}
-	a := k.job.Assignment(t.Partition())
+	a := k.spec.Assignment(t.Partition())
 	if showsReorderOrLater(p, a) && hasNewLeader(p, a, t.Move.After[0]) {
 		return step.Completed
 	}
@@ -145,12 +145,12 @@ func (k *Demote) hasSentReassignment(tp state.TopicPartition) bool {
 
 // isHandover reports whether a task changes the leader only to shorten the run. New replicas copy from the leader, so
 // a leader on a less busy broker speeds them up.
-func (k *Demote) isHandover(t *step.Task) bool { return k.job.Assignment(t.Partition()).Handover }
+func (k *Demote) isHandover(t *step.Task) bool { return k.spec.Assignment(t.Partition()).Handover }
 
 // IsUrgent implements step.Urgent. A demotion must not wait for a broker whose metadata is behind, because that is
 // often the very broker to demote.
 func (k *Demote) IsUrgent(t *step.Task) bool {
-	return !k.isHandover(t) && k.job.Assignment(t.Partition()).HasUrgentInterim()
+	return !k.isHandover(t) && k.spec.Assignment(t.Partition()).HasUrgentInterim()
 }
 
 // handoverGate returns the blocker of a handover, or nil. A handover is not urgent, so it waits for a healthy cluster.

@@ -42,7 +42,7 @@ func TestTheStageOfAConfig(t *testing.T) {
 				require.NoError(t, k.Read(tasks))
 				return k.Check(tasks[0]).Stage
 			}
-			assert.Equal(t, c.change, stageOf(NewSetConfig(f.Session, f.Job, f.Health, f.Settings)))
+			assert.Equal(t, c.change, stageOf(NewSetConfig(f.Session, f.Spec, f.Health, f.Settings)))
 			assert.Equal(t, c.creation, stageOf(NewCreateTopic(f.Session, f.Health, f.Disks, f.Settings)), "of a new topic")
 		})
 	}
@@ -133,7 +133,7 @@ func TestEachReasonToKeepATopic(t *testing.T) {
 			f := NewFixture(t, "1")
 			f.Orders.Partitions[0].Size.Bytes = 0
 			f.Stub.LogOffsets = map[int32]state.Offsets{0: {}}
-			k := NewDeleteTopic(f.Session, f.Job)
+			k := NewDeleteTopic(f.Session, f.Spec)
 			step := &plans.Step{Topic: "orders", MaxBytes: new(int64(0))}
 			assert.Empty(t, k.Unconsented(step, f.Stub.Live), "an empty topic")
 			change(f, step)
@@ -146,7 +146,7 @@ func TestConfigsThatWereNotReadDecideNothing(t *testing.T) {
 	f := NewFixture(t, "1,2")
 	s := StepTo("", "1,2")
 	s.Config = []plans.StepConfig{{Name: state.MinISRConfig, After: new("2")}}
-	change := NewSetConfig(f.Session, f.Job, f.Health, f.Settings)
+	change := NewSetConfig(f.Session, f.Spec, f.Health, f.Settings)
 	unread := TaskOf(change, s)
 	admitted, err := change.Admit([]*step.Task{unread})
 	require.NoError(t, err)
@@ -178,7 +178,7 @@ func TestACreatedTopicBelowItsMinISRClosesTheGate(t *testing.T) {
 			for _, b := range f.Initial.Brokers {
 				b.Config[state.MinISRConfig] = state.ConfigValue{Value: c.inherited, Source: state.SourceCluster}
 			}
-			f.Health = health.New(f.Session, f.Job)
+			f.Health = health.New(f.Session, f.Spec)
 			k := NewCreateTopic(f.Session, f.Health, f.Disks, f.Settings)
 			s := &plans.Step{Topic: "payments"}
 			if c.declared != nil {
@@ -200,7 +200,7 @@ func TestACreatedTopicBelowItsMinISRClosesTheGate(t *testing.T) {
 
 func TestAllowRemoteCoversTieredStorage(t *testing.T) {
 	f := NewFixture(t, "1,2")
-	k := NewDeleteTopic(f.Session, f.Job)
+	k := NewDeleteTopic(f.Session, f.Spec)
 	step := &plans.Step{Topic: "orders", MaxBytes: new(int64(100)), AllowRemote: true}
 	f.SetConfig(state.RemoteStorage, "true")
 	assert.Empty(t, k.whyNotDeletable(step, f.View.Snapshot), "tiered")
@@ -244,7 +244,7 @@ func TestElectionsWaitForTheirTurn(t *testing.T) {
 func TestOneBrokerThatLagsDoesNotFailAGrant(t *testing.T) {
 	f := NewFixture(t, "1")
 	acls := []state.ACL{{Principal: "User:a"}}
-	k := NewGrant(f.Session, f.Job)
+	k := NewGrant(f.Session, f.Spec)
 	grant := TaskOf(k, &plans.Step{ACLs: acls})
 	grant.Turn = step.AwaitsTask
 	require.NoError(t, k.Read([]*step.Task{grant, {Postponed: true}}))
@@ -356,7 +356,7 @@ func TestADemotionOnlyReordersAndElectsAReplicaInSync(t *testing.T) {
 			if c.isMoved {
 				f.Recorded.Outcomes[journal.MoveRequest(plans.Reassign, "orders", 0)] = journal.Accepted
 			}
-			k := NewDemote(f.Session, f.Job, f.Health, f.LeaderChanges)
+			k := NewDemote(f.Session, f.Spec, f.Health, f.LeaderChanges)
 			blocker := cmp.Or(k.Gate(k.Tasks([]*plans.Step{StepTo("1,2", "2,1")})[0]), &event.Blocker{})
 			assert.Equal(t, c.gate, blocker.Gate)
 		})

@@ -24,7 +24,7 @@ import (
 type SetValues struct {
 	step.Basic
 	session *session.Session
-	job     *step.Job
+	spec    *step.Spec
 	health  *health.Health
 
 	// responds has, for each kind of values, the responses that brokers gave in this round.
@@ -44,8 +44,8 @@ type brokerValues struct {
 }
 
 // NewSetValues returns this kind of step for one run.
-func NewSetValues(s *session.Session, job *step.Job, h *health.Health) *SetValues {
-	return &SetValues{session: s, job: job, health: h}
+func NewSetValues(s *session.Session, spec *step.Spec, h *health.Health) *SetValues {
+	return &SetValues{session: s, spec: spec, health: h}
 }
 
 func (*SetValues) Info() step.Info {
@@ -58,7 +58,7 @@ func (*SetValues) Info() step.Info {
 }
 
 func (k *SetValues) change(s *plans.Step) *plans.ValueChange {
-	return k.job.Plan.ValueChangeAt(s.Address)
+	return k.spec.Plan.ValueChangeAt(s.Address)
 }
 
 func (k *SetValues) Permissions(s *plans.Step) []state.Permission {
@@ -71,7 +71,7 @@ func (k *SetValues) Permissions(s *plans.Step) []state.Permission {
 // error. So the caller must also check ValueSet.IsKnown.
 func (k *SetValues) withValues(s *state.Snapshot) (*state.Snapshot, error) {
 	kinds := lists.Filter(state.ValueKinds, func(kind *state.ValueKind) bool {
-		return slices.ContainsFunc(k.job.Plan.Values, func(c plans.ValueChange) bool { return c.Kind() == kind })
+		return slices.ContainsFunc(k.spec.Plan.Values, func(c plans.ValueChange) bool { return c.Kind() == kind })
 	})
 	live := *s                             // AddValues replaces live.Values, so s keeps its own map.
 	live.Unread = slices.Clip(live.Unread) // An append must not write into the array of s.
@@ -94,13 +94,13 @@ func (k *SetValues) withValues(s *state.Snapshot) (*state.Snapshot, error) {
 // Precondition refuses the plan if its values cannot be read, have changed since it was made, or would now
 // delete records without consent. It also checks the plan's logins.
 func (k *SetValues) Precondition() error {
-	live, err := k.withValues(k.job.Initial.Snapshot)
+	live, err := k.withValues(k.spec.Initial.Snapshot)
 	if err != nil {
 		return err
 	}
 	var unknown, losses []string
-	for i := range k.job.Plan.Values {
-		c := &k.job.Plan.Values[i]
+	for i := range k.spec.Plan.Values {
+		c := &k.spec.Plan.Values[i]
 		if set := live.Values[c.Block]; !set.IsKnown() {
 			unknown = append(unknown, c.Kind().Noun+": "+cmp.Or(set.Unreadable, "the cluster does not offer them"))
 			continue
@@ -110,7 +110,7 @@ func (k *SetValues) Precondition() error {
 	return cmp.Or(
 		session.RefuseIfAny(slices.Compact(unknown), "unsupported",
 			"This plan changes values that cannot be read", "", session.PlanAgain),
-		session.RefuseIfStale(plans.StaleValues(k.job.Plan, live)),
+		session.RefuseIfStale(plans.StaleValues(k.spec.Plan, live)),
 		session.RefuseIfLosses(losses),
 		k.checkLogins(live),
 	)
@@ -119,9 +119,9 @@ func (k *SetValues) Precondition() error {
 // checkLogins refuses a plan whose logins would lock somebody out, or that sets a password which the run lacks. The
 // planner has checked that too, but a saved plan was made without passwords, and maybe with another login.
 func (k *SetValues) checkLogins(live *state.Snapshot) (err error) {
-	rest := plans.Plan{Access: k.job.Plan.Access}
+	rest := plans.Plan{Access: k.spec.Plan.Access}
 	var missing []string
-	for _, c := range lists.Filter(k.job.Plan.Values, plans.ValueChange.IsLogin) {
+	for _, c := range lists.Filter(k.spec.Plan.Values, plans.ValueChange.IsLogin) {
 		if values, _ := live.ValuesOf(c.Entity); len(c.Pending(values)) == 0 {
 			continue // An earlier run has made this change.
 		}
@@ -139,7 +139,7 @@ func (k *SetValues) checkLogins(live *state.Snapshot) (err error) {
 		return cmp.Or(k.session.StopReason(), err)
 	}
 	return cmp.Or(
-		refuseLockouts(plans.LoginLockouts(&rest, live, k.job.Declared.Cluster)),
+		refuseLockouts(plans.LoginLockouts(&rest, live, k.spec.Declared.Cluster)),
 		session.RefuseIfAny(missing, plans.PasswordMissing, "This plan sets passwords that are missing", ""),
 	)
 }
@@ -154,7 +154,7 @@ func (k *SetValues) unplannedLosses(c *plans.ValueChange, live *state.Snapshot) 
 		return nil
 	}
 	// The plan changes topics before it changes defaults. Those changes can decide which topics inherit a default.
-	earlierTopicChanges := k.job.Plan.Changes
+	earlierTopicChanges := k.spec.Plan.Changes
 	return c.UnconsentedLosses(live, earlierTopicChanges)
 }
 
@@ -177,7 +177,7 @@ func (k *SetValues) Unconsented(s *plans.Step, snapshot *state.Snapshot) string 
 	// This step has waited for the config changes and deletions of topics, so the snapshot shows their results. But it
 	// does not show which topics this plan has created. UnconsentedLosses needs that list, because a new topic needs no
 	// consent.
-	created := lists.Filter(k.job.Plan.Changes, func(topic plans.Change) bool { return topic.Action == plans.Create })
+	created := lists.Filter(k.spec.Plan.Changes, func(topic plans.Change) bool { return topic.Action == plans.Create })
 	if losses := c.UnconsentedLosses(live, created); len(losses) > 0 {
 		return strings.Join(losses, "; ") + ", which the plan does not show"
 	}

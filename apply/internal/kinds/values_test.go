@@ -65,7 +65,7 @@ func lowerRetention(f *Fixture, cluster *withDefaults) (*SetValues, *step.Task) 
 	edit := plans.StepConfig{Name: defaultRetention, Before: new(oneWeek), After: new(oneDay)}
 	entity := state.Entity{Block: state.BrokerDefaults.Block}
 	f.Plan.Values = []plans.ValueChange{{Entity: entity, Values: []plans.ValueEdit{{StepConfig: edit}}}}
-	k := NewSetValues(f.Session, f.Job, f.Health)
+	k := NewSetValues(f.Session, f.Spec, f.Health)
 	return k, TaskOf(k, &plans.Step{Address: plans.EntityAddress(entity), Config: []plans.StepConfig{edit}})
 }
 

@@ -84,8 +84,8 @@ func (k *Reassign) cancelUnableToFinish() (bool, error) {
 // The repair of refused writes is never cancelled for this reason. That would gain nothing, and its new replica can
 // already be in sync while late brokers still show it as stalled.
 func (k *Reassign) shouldCancelStalled(m *move) bool {
-	return m.stalled() && !m.Postponed && k.job.Limits.OnFailedGate == config.CancelOnFailedGate &&
-		!StaysOpen(k.session.View, k.job, m.Partition()) && !k.IsUrgent(m.Task)
+	return m.stalled() && !m.Postponed && k.spec.Limits.OnFailedGate == config.CancelOnFailedGate &&
+		!StaysOpen(k.session.View, k.spec, m.Partition()) && !k.IsUrgent(m.Task)
 }
 
 // isLeftToTakeover reports whether a cancel of m would throw away a copy that this run's plan still wants.

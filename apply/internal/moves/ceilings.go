@@ -19,7 +19,7 @@ import (
 // exemptRepairs marks the rates of the copies that restore writes, so that no ceiling holds them back.
 func (t *throttles) exemptRepairs(wanted temporary.Wanted) {
 	for m := range t.listed {
-		if !restoresWrites(t.session, t.job, *m.Move) {
+		if !restoresWrites(t.session, t.spec, *m.Move) {
 			continue
 		}
 		for key := range t.settingsOf(m) {

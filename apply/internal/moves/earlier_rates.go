@@ -37,7 +37,7 @@ func (t *throttles) keepsEarlierRate(m *move) bool {
 
 // hasNoThrottleSetting reports whether neither the plan nor the -throttle flag asks for a speed. A -throttle flag that
 // turns the throttle off does ask for a speed: the full one.
-func (t *throttles) hasNoThrottleSetting() bool { return t.rates == nil && !t.job.ThrottleGiven }
+func (t *throttles) hasNoThrottleSetting() bool { return t.rates == nil && !t.spec.ThrottleGiven }
 
 // isAboutToBeCancelled reports whether the planned move m.later will cancel m as soon as it gets its turn. m.later must
 // not be nil. While the planned move is blocked, or if the run no longer waits for it, m keeps copying.
@@ -47,7 +47,7 @@ func (m *move) isAboutToBeCancelled() bool {
 }
 
 // earlierRates returns the throttles that earlier runs have left on brokers, in bytes per second.
-func earlierRates(s *session.Session, job *step.Job) map[temporary.Key]int64 {
+func earlierRates(s *session.Session, spec *step.Spec) map[temporary.Key]int64 {
 	rates := map[temporary.Key]int64{}
 	for key, record := range s.Recorded.Settings {
 		id, isOfBroker := key.Broker()
@@ -56,7 +56,7 @@ func earlierRates(s *session.Session, job *step.Job) map[temporary.Key]int64 {
 		}
 		value := record.Uncapped()
 		// A run does not record every adjustment of a rate. So prefer the broker's value, if ballast has written it.
-		if b := job.Initial.Broker(id); b != nil && record.IsOurs(key.OwnValue(b.Config)) {
+		if b := spec.Initial.Broker(id); b != nil && record.IsOurs(key.OwnValue(b.Config)) {
 			value = key.OwnValue(b.Config)
 		}
 		if value != nil {
@@ -67,20 +67,20 @@ func earlierRates(s *session.Session, job *step.Job) map[temporary.Key]int64 {
 }
 
 // initialOverride returns the rate that was set on a broker itself when the command started. A default does not count.
-func initialOverride(job *step.Job, key temporary.Key) (rate int64, known bool) {
-	rate, known = initialRate(job, key)
+func initialOverride(spec *step.Spec, key temporary.Key) (rate int64, known bool) {
+	rate, known = initialRate(spec, key)
 	if !known {
 		return rate, false
 	}
 	id, _ := key.Broker()
-	return rate, key.OwnValue(job.Initial.Broker(id).Config) != nil
+	return rate, key.OwnValue(spec.Initial.Broker(id).Config) != nil
 }
 
 // wasThrottled reports whether an earlier run has put a move into the list of throttled followers, even if somebody has
 // since removed the entry.
 func (t *throttles) wasThrottled(m *move) bool {
 	var entries []string
-	if topic := t.job.Initial.Topic(m.Topic); topic != nil {
+	if topic := t.spec.Initial.Topic(m.Topic); topic != nil {
 		entries = listEntries(topic.Config[state.FollowerList].Value)
 	}
 	record := t.session.Recorded.Setting(temporary.TopicKey(m.Topic, state.FollowerList))
@@ -119,7 +119,7 @@ func (t *throttles) earlierRate(key temporary.Key) (rate int64, known bool) {
 		return recorded, true
 	}
 	// A run records no rate that the broker already has. So without a record, use the broker's own value.
-	return initialOverride(t.job, key)
+	return initialOverride(t.spec, key)
 }
 
 // keepEarlierRates corrects the rates in the map wanted, so that the copies of earlier runs keep their speed. The

@@ -38,7 +38,7 @@ func (k *Reassign) IsShown(t *step.Task, topic *state.Topic) bool {
 }
 
 // IsUrgent implements step.Urgent. A move is urgent if it repairs a partition that refuses writes.
-func (k *Reassign) IsUrgent(t *step.Task) bool { return restoresWrites(k.session, k.job, *t.Move) }
+func (k *Reassign) IsUrgent(t *step.Task) bool { return restoresWrites(k.session, k.spec, *t.Move) }
 
 // warnOfUnconfirmed warns of the moves that start before the brokers show their throttle. Such a move is always a
 // repair, because throttles.inPlace lets only urgent moves start that early.

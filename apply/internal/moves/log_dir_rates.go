@@ -98,7 +98,7 @@ func (k *MoveLogDir) keepsEarlierThrottle(m *dirMove) bool {
 	switch {
 	case m.Unrelated: // The move is outside -target.
 		return true
-	case k.job.ThrottleGiven: // The user has turned the throttle off with -throttle.
+	case k.spec.ThrottleGiven: // The user has turned the throttle off with -throttle.
 		return false
 	case k.throttles().isLeftByPause(temporary.LogDirRateKey(m.replica.Broker)):
 		return false

@@ -32,7 +32,7 @@ import (
 type MoveLogDir struct {
 	step.Basic
 	session  *session.Session
-	job      *step.Job
+	spec     *step.Spec
 	health   *health.Health
 	disks    *disks.Disks
 	settings *settings.Settings
@@ -51,9 +51,9 @@ var _ step.Copier = (*MoveLogDir)(nil)
 // NewMoveLogDir returns the kind for one run. It uses parts that reassign.Tasks creates, so reassign must
 // come first in the list of kinds.
 func NewMoveLogDir(
-	s *session.Session, job *step.Job, h *health.Health, d *disks.Disks, temp *settings.Settings, reassign *Reassign,
+	s *session.Session, spec *step.Spec, h *health.Health, d *disks.Disks, temp *settings.Settings, reassign *Reassign,
 ) *MoveLogDir {
-	return &MoveLogDir{session: s, job: job, health: h, disks: d, settings: temp, reassign: reassign}
+	return &MoveLogDir{session: s, spec: spec, health: h, disks: d, settings: temp, reassign: reassign}
 }
 
 // dirMove is a task of MoveLogDir, with the progress of its copy.
@@ -113,7 +113,7 @@ func (*MoveLogDir) Info() step.Info {
 
 func (k *MoveLogDir) Permissions(*plans.Step) []state.Permission {
 	permissions := []state.Permission{{Operation: state.OpAlter}}
-	if k.job.Limits.BytesPerSecond > 0 {
+	if k.spec.Limits.BytesPerSecond > 0 {
 		permissions = append(permissions, state.Permission{Operation: state.OpAlterConfigs})
 	}
 	return permissions
@@ -317,8 +317,8 @@ func (k *MoveLogDir) stall(m *dirMove) *event.Blocker {
 	minTimeout := k.session.Poll.Rounds(4)
 	// A copy can fall behind its producers until their write rate is measured and added to the throttle.
 	// The two extra traffic windows leave time for that.
-	timeout := max(k.job.Limits.StallTimeout.Duration(), minTimeout) + 2*trafficWindow
-	if k.job.Limits.StallTimeout == 0 || idle < timeout {
+	timeout := max(k.spec.Limits.StallTimeout.Duration(), minTimeout) + 2*trafficWindow
+	if k.spec.Limits.StallTimeout == 0 || idle < timeout {
 		return nil
 	}
 	stall := event.PartitionBlocker(stallGate, m.Partition(), m.replica.Broker,
@@ -405,7 +405,7 @@ func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 			lacksSpace[to] = true
 			continue
 		}
-		isBatchFull := len(inFlight)+len(start) >= k.job.Limits.MaxBatchPartitions
+		isBatchFull := len(inFlight)+len(start) >= k.spec.Limits.MaxBatchPartitions
 		isBrokerBusy := queued[id] >= fullQueue
 		if endsTooLate || isBatchFull || isBrokerBusy {
 			continue
@@ -459,7 +459,7 @@ func (k *MoveLogDir) whyUnsafe(m *dirMove) string {
 	if why := k.whySourceFills(m); why != "" {
 		return why
 	}
-	if blocker := k.stall(m); blocker != nil && k.job.Limits.OnFailedGate == config.CancelOnFailedGate {
+	if blocker := k.stall(m); blocker != nil && k.spec.Limits.OnFailedGate == config.CancelOnFailedGate {
 		return blocker.Why
 	}
 	return ""

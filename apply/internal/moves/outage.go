@@ -34,19 +34,19 @@ func (k *Reassign) findOutage() (partitions []state.TopicPartition) {
 // More online replicas are not always enough. With a min ISR of 3, a move that raises their number from 1 to 2 passes
 // restoresWrites, but the partition still refuses writes.
 func (k *Reassign) endsOutage(m *move) bool {
-	if !restoresWrites(k.session, k.job, *m.Move) {
+	if !restoresWrites(k.session, k.spec, *m.Move) {
 		return false
 	}
 	view := k.session.View
 	onlineAfterMove := view.Online(view.Partition(m.Partition()), m.Move.After)
-	required := view.RequiredISR(&state.Partition{Replicas: m.Move.After}, minISRDuringMoves(k.session, k.job, m.Topic))
+	required := view.RequiredISR(&state.Partition{Replicas: m.Move.After}, minISRDuringMoves(k.session, k.spec, m.Topic))
 	return len(onlineAfterMove) >= required
 }
 
 // reportEndOfOutage emits one event as soon as all partitions in k.outage accept writes.
 func (k *Reassign) reportEndOfOutage() {
 	refusesWrites := func(tp state.TopicPartition) bool {
-		return !k.acceptsWrites(tp, minISRDuringMoves(k.session, k.job, tp.Topic))
+		return !k.acceptsWrites(tp, minISRDuringMoves(k.session, k.spec, tp.Topic))
 	}
 	if len(k.outage) == 0 || slices.ContainsFunc(k.outage, refusesWrites) {
 		return

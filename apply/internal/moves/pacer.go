@@ -22,7 +22,7 @@ import (
 // brokers and between log dirs. It also reports what currently limits the run's speed.
 type pacer struct {
 	session *session.Session
-	job     *step.Job
+	spec    *step.Spec
 
 	queue     *queue
 	dirMoves  []*dirMove
@@ -68,7 +68,7 @@ const (
 // baseline. Later calls measure it again and adjust the rates. Without a baseline, they do nothing.
 func (p *pacer) measure() {
 	rates := p.throttles.rates
-	if rates == nil || p.job.Limits.MaxWriteDelay == 0 {
+	if rates == nil || p.spec.Limits.MaxWriteDelay == 0 {
 		return // There is no rate to adapt, or no limit to adapt it to.
 	}
 	if !p.triedBaseline {
@@ -90,7 +90,7 @@ func (p *pacer) measure() {
 func (p *pacer) measureBaseline(rates *throttle.Rates) {
 	willCopy := func(t *step.Task) bool {
 		// During a pause, a move copies only if it makes a partition accept writes again.
-		canCopy := p.session.Pause == nil || (t.Move != nil && restoresWrites(p.session, p.job, *t.Move))
+		canCopy := p.session.Pause == nil || (t.Move != nil && restoresWrites(p.session, p.spec, *t.Move))
 		isInPlan := t.Step != nil
 		return isInPlan && !t.Finished() && canCopy
 	}
@@ -101,7 +101,7 @@ func (p *pacer) measureBaseline(rates *throttle.Rates) {
 	if len(brokers) == 0 {
 		return
 	}
-	maxDelay := p.job.Limits.MaxWriteDelay.Duration()
+	maxDelay := p.spec.Limits.MaxWriteDelay.Duration()
 	monitor := delay.NewMonitor(p.session.Cluster, p.session.Clock, p.session.IsRealTime(), maxDelay)
 	err := monitor.MeasureBaseline(p.session.ReadCtx, p.session.View.Snapshot, brokers)
 	switch {
@@ -202,7 +202,7 @@ func aboveLimit(readings map[state.BrokerID]delay.Reading, brokers []state.Broke
 // broker again only after its rate has recovered in between.
 func (p *pacer) warnOfLowestRate(rates *throttle.Rates, now time.Time) {
 	const advice = "Check its load, network and disks. To copy faster anyway, raise max_write_delay for the next run"
-	maxWriteDelay := p.job.Limits.MaxWriteDelay.Duration()
+	maxWriteDelay := p.spec.Limits.MaxWriteDelay.Duration()
 	brokers := rates.AtLowestRate(now, lowestRateFor)
 	for _, id := range state.Without(brokers, p.atLowest) {
 		r := rates.WorstReading(id)

@@ -19,12 +19,12 @@ import (
 
 // StaysOpen reports whether a partition's move has made its copies, and a run should neither await nor cancel it. That
 // is an open repair, or any such move that waits for a dead broker, as after a replaced broker has come back.
-func StaysOpen(v *session.View, job *step.Job, tp state.TopicPartition) bool {
+func StaysOpen(v *session.View, spec *step.Spec, tp state.TopicPartition) bool {
 	p := v.Partition(tp)
 	if v.Ending[tp] || !plans.AwaitsOnlyOffline(v.Snapshot, p) {
 		return false
 	}
-	return v.IsOpenRepair(tp) || state.Overlap(state.Without(p.Target(), p.ISR), job.Plan.DrainedBrokers())
+	return v.IsOpenRepair(tp) || state.Overlap(state.Without(p.Target(), p.ISR), spec.Plan.DrainedBrokers())
 }
 
 // isRepairedInPart reports whether a running move has done all that the run expects of it. Its task then ends, and its
@@ -36,7 +36,7 @@ func (k *Reassign) isRepairedInPart(m *move, p *state.Partition) bool {
 	isOfEarlierRun := m.Step == nil
 	return isOfEarlierRun || slices.ContainsFunc(state.Without(p.Target(), p.ISR), func(id state.BrokerID) bool {
 		isClosed := func(dir *disks.LogDir) bool { return dir.Offline && dir.Closed }
-		return slices.Contains(k.job.Plan.DrainedBrokers(), id) || slices.ContainsFunc(k.disks.Dirs[id], isClosed)
+		return slices.Contains(k.spec.Plan.DrainedBrokers(), id) || slices.ContainsFunc(k.disks.Dirs[id], isClosed)
 	})
 }
 
@@ -59,7 +59,7 @@ func (k *Reassign) noteRefusedPlaceholders(tasks []*step.Task, errs []error) {
 			continue
 		}
 		down := state.Without(m.Move.After, k.session.View.Live(m.Move.After))
-		if state.Overlap(down, k.job.Plan.DrainedBrokers()) {
+		if state.Overlap(down, k.spec.Plan.DrainedBrokers()) {
 			k.refusedPlaceholder = event.ClusterBlocker(plans.GateDiskSpace, event.NoBroker, "Plan again.",
 				"Kafka has refused to repair %s in part, so its whole repair needs the space", m.Partition()).LastingIf(true)
 		}

@@ -316,7 +316,7 @@ func TestALaterPlanTakesOverAMove(t *testing.T) {
 
 func TestMovesNeedThePermissionsForTheirTemporarySettings(t *testing.T) {
 	f := newCopyFixture(t)
-	dirs := NewMoveLogDir(f.Session, f.Job, f.Health, f.Disks, f.Settings, nil)
+	dirs := NewMoveLogDir(f.Session, f.Spec, f.Health, f.Disks, f.Settings, nil)
 	alter := state.Permission{Operation: state.OpAlter}
 	ofBrokers := state.Permission{Operation: state.OpAlterConfigs}
 	ofTopic := state.Permission{Operation: state.OpAlterConfigs, Topic: "orders"}
@@ -415,7 +415,7 @@ func planMove(f *Fixture, before, after string) (*Reassign, *move) {
 }
 
 func newReassign(f *Fixture) *Reassign {
-	return NewReassign(f.Session, f.Job, f.Health, f.Disks, f.Settings, f.LeaderChanges)
+	return NewReassign(f.Session, f.Spec, f.Health, f.Disks, f.Settings, f.LeaderChanges)
 }
 
 func TestProgressIsReportedAtMostOncePerSecond(t *testing.T) {

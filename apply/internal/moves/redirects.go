@@ -97,9 +97,9 @@ func (t *throttles) isRedirectedRepair(r journal.Redirect) bool {
 	}
 	p := *live.Partition(r.TopicPartition)
 	p.Adding = state.Union(receivers, p.Adding...)
-	minISR := minISRDuringMoves(t.session, t.job, r.Topic)
+	minISR := minISRDuringMoves(t.session, t.spec, r.Topic)
 	if plans.MoveStopsWrites(live, &p, minISR) { // No cancel stops these copies, so only their end brings writes back.
-		return t.job.MinISRHolds[r.Topic] == nil // minISR does not show a hold of this run.
+		return t.spec.MinISRHolds[r.Topic] == nil // minISR does not show a hold of this run.
 	}
 	return plans.RestoresWrites(live, &p, p.Target(), minISR)
 }
@@ -126,7 +126,7 @@ func (t *throttles) redirectedRate(key temporary.Key) int64 {
 	if t.rates == nil {
 		return rate
 	}
-	if t.job.ThrottleGiven || t.isLeftByPause(key) {
+	if t.spec.ThrottleGiven || t.isLeftByPause(key) {
 		rate = t.maxRate()
 	}
 	return min(rate, cmp.Or(t.rates.AfterCut(key), rate))

@@ -26,7 +26,7 @@ import (
 // sharedRates knows which foreign replicas use the brokers' rates.
 type sharedRates struct {
 	session  *session.Session
-	job      *step.Job
+	spec     *step.Spec
 	settings *settings.Settings
 
 	// listed has the foreign entries of each topic that has any.
@@ -45,12 +45,12 @@ type sharedRates struct {
 	spedUp map[state.TopicPartition]bool
 }
 
-func newSharedRates(s *session.Session, job *step.Job, temp *settings.Settings) *sharedRates {
+func newSharedRates(s *session.Session, spec *step.Spec, temp *settings.Settings) *sharedRates {
 	return &sharedRates{
 		session:  s,
-		job:      job,
+		spec:     spec,
 		settings: temp,
-		listed:   foreignLists(job, temp),
+		listed:   foreignLists(spec, temp),
 		writes:   map[state.TopicPartition]*writeMeter{},
 		rates:    map[temporary.Key]int64{},
 		spedUp:   map[state.TopicPartition]bool{},
@@ -58,9 +58,9 @@ func newSharedRates(s *session.Session, job *step.Job, temp *settings.Settings) 
 }
 
 // foreignLists returns the entries that the topics' lists had at the start of the command, without ballast's.
-func foreignLists(job *step.Job, temp *settings.Settings) map[string]state.ThrottledReplicas {
+func foreignLists(spec *step.Spec, temp *settings.Settings) map[string]state.ThrottledReplicas {
 	listed := map[string]state.ThrottledReplicas{}
-	for _, t := range job.Initial.Topics {
+	for _, t := range spec.Initial.Topics {
 		leaders, followers := listKeys(t.Name)
 		entries := state.ThrottledReplicas{
 			Leaders:   foreignEntries(temp, leaders, leaders.OwnValue(t.Config)),
@@ -166,7 +166,7 @@ func (sr *sharedRates) noteList(key temporary.Key, shown *string) {
 func (sr *sharedRates) noteRate(key temporary.Key, shown temporary.Observed) {
 	if !shown.Known {
 		id, _ := key.Broker()
-		b := sr.job.Initial.Broker(id)
+		b := sr.spec.Initial.Broker(id)
 		if _, wasRead := sr.rates[key]; wasRead || b == nil {
 			return
 		}
@@ -187,7 +187,7 @@ func (sr *sharedRates) noteRate(key temporary.Key, shown temporary.Observed) {
 
 // defaultRate returns the cluster-wide default of a rate, or "". A broker with a rate of its own does not show it.
 func (sr *sharedRates) defaultRate(name string) string {
-	for _, b := range sr.job.Initial.Brokers {
+	for _, b := range sr.spec.Initial.Brokers {
 		if value := b.Config[name]; value.Source == state.SourceCluster {
 			return value.Value
 		}
@@ -206,7 +206,7 @@ func (k *Reassign) sharedRateGate(m *move) *event.Blocker {
 	if len(shared.copies) == 0 || !k.throttles.applies(m) {
 		return nil
 	}
-	if m.remaining.IsRepair() || restoresWrites(k.session, k.job, *m.Move) {
+	if m.remaining.IsRepair() || restoresWrites(k.session, k.spec, *m.Move) {
 		return nil
 	}
 	for _, id := range slices.Concat(m.receivers, m.sources) {
@@ -326,7 +326,7 @@ func (m *meter) measureForeign(shared *sharedRates) {
 	for tp, meter := range shared.writes {
 		if leader := m.session.View.Leader(tp); m.isAskable(leader, now) && meter.isDue(now, copying) {
 			ask[leader] = append(ask[leader], tp)
-			t := m.job.Initial.Topic(tp.Topic)
+			t := m.spec.Initial.Topic(tp.Topic)
 			queries = append(queries, state.OffsetQuery{TopicPartition: tp, Leader: leader, Tiered: t != nil && t.Tiered()})
 		}
 	}

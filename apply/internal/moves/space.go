@@ -25,7 +25,7 @@ import (
 // Reassign can cancel them.
 type spaceGuard struct {
 	session *session.Session
-	job     *step.Job
+	spec    *step.Spec
 	health  *health.Health
 	disks   *disks.Disks
 
@@ -44,10 +44,10 @@ type spaceGuard struct {
 	warned map[*disks.LogDir]bool
 }
 
-func newSpaceGuard(s *session.Session, job *step.Job, h *health.Health, d *disks.Disks, m *meter) *spaceGuard {
+func newSpaceGuard(s *session.Session, spec *step.Spec, h *health.Health, d *disks.Disks, m *meter) *spaceGuard {
 	return &spaceGuard{
 		session:  s,
-		job:      job,
+		spec:     spec,
 		health:   h,
 		disks:    d,
 		meter:    m,
@@ -90,7 +90,7 @@ func (g *spaceGuard) transfers() (all []disks.Transfer) {
 	isListed := map[state.TopicPartition]bool{}
 	for m := range g.meter.queue.all() {
 		tp := m.Partition()
-		a, p := g.job.Assignment(tp), g.session.View.Partition(tp)
+		a, p := g.spec.Assignment(tp), g.session.View.Partition(tp)
 		if m.Step == nil || p == nil || a.After == nil {
 			continue
 		}
@@ -186,7 +186,7 @@ func (g *spaceGuard) destination(r disks.Replica) *disks.LogDir {
 // sizeOf returns the last known size of a partition in bytes, or 0 if it is unknown.
 func (g *spaceGuard) sizeOf(tp state.TopicPartition) int64 {
 	size, measured := g.meter.sizes[tp]
-	if p := g.job.Initial.Partition(tp); !measured && p != nil {
+	if p := g.spec.Initial.Partition(tp); !measured && p != nil {
 		return p.Size.Bytes
 	}
 	return size
@@ -237,7 +237,7 @@ func (g *spaceGuard) chooseLogDirs(m *move) (dirs []*disks.LogDir, canStart bool
 // plannedUnchecked reports whether a move can start without a check of disk space. It can if no broker
 // reports its log dirs, and the plan lacks the move's size. Such a plan has warned the user that space is not checked.
 func (g *spaceGuard) plannedUnchecked(m *move) bool {
-	return len(g.disks.Dirs) == 0 && g.job.Assignment(m.Partition()).Bytes == nil
+	return len(g.disks.Dirs) == 0 && g.spec.Assignment(m.Partition()).Bytes == nil
 }
 
 // knowsFreeSpace reports whether each of the brokers reports the free space of a log dir. Before Kafka 3.3, none does.

@@ -42,7 +42,7 @@ type stages struct {
 // time for that stage has passed.
 func (k *Reassign) beginFirstStage(t *step.Task) stages {
 	whole := t.Move
-	first := k.job.Assignment(t.Partition()).FirstStage
+	first := k.spec.Assignment(t.Partition()).FirstStage
 	if first == nil || !k.startsWithFirstStage(t, first) {
 		return stages{}
 	}
@@ -87,7 +87,7 @@ func (k *Reassign) followStage(m *move, p *state.Partition) {
 	if hasStarted := isRunning || m.Status != step.Pending; hasStarted {
 		return
 	}
-	if m.isRefused || !restoresWrites(k.session, k.job, first) {
+	if m.isRefused || !restoresWrites(k.session, k.spec, first) {
 		k.continueFrom(first.Before, m, p)
 	}
 }

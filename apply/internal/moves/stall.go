@@ -65,7 +65,7 @@ func (m *meter) checkStall(mv *move, p *state.Partition, wasDead map[state.Broke
 	}
 	// warnOfBacklogs needs these samples even if the stall check is turned off.
 	mv.noteBacklog(now, max(backlogWindow, m.session.Poll.Rounds(minBacklogRounds)))
-	if m.job.Limits.StallTimeout == 0 {
+	if m.spec.Limits.StallTimeout == 0 {
 		return nil // The stall check is turned off.
 	}
 	if !m.standsStill(mv) && !m.neverCatchesUp(mv) && !m.wasStalledBeforeRun(mv, p, wasDead) {
@@ -77,7 +77,7 @@ func (m *meter) checkStall(mv *move, p *state.Partition, wasDead map[state.Broke
 }
 
 func (m *meter) stallTimeout() time.Duration {
-	return max(m.job.Limits.StallTimeout.Duration(), m.session.Poll.Rounds(minStallRounds))
+	return max(m.spec.Limits.StallTimeout.Duration(), m.session.Poll.Rounds(minStallRounds))
 }
 
 // standsStill reports whether a move has not advanced at all for the stall timeout.
@@ -90,7 +90,7 @@ func (m *meter) standsStill(mv *move) bool {
 // still needs the whole timeout.
 func (m *meter) wasStalledBeforeRun(mv *move, p *state.Partition, wasDead map[state.BrokerID]bool) bool {
 	waited := m.session.View.At.Sub(mv.advanced) + slowStart // checkStall has set mv.advanced at its first call.
-	if m.job.Limits.OnFailedGate == config.CancelOnFailedGate || waited < restartGrace {
+	if m.spec.Limits.OnFailedGate == config.CancelOnFailedGate || waited < restartGrace {
 		return false
 	}
 	copying := state.Without(state.Without(p.Adding, p.Removing), p.ISR)
@@ -142,7 +142,7 @@ func (m *meter) explainStall(mv *move, p *state.Partition) *event.Blocker {
 	if m.standsStill(mv) {
 		stall.Why = "its copy has made no progress for " + phrase.Round(m.session.View.At.Sub(mv.advanced)).String()
 	}
-	if restoresWrites(m.session, m.job, *mv.Move) {
+	if restoresWrites(m.session, m.spec, *mv.Move) {
 		return stall // No ceiling holds it back.
 	}
 	return withCeiling(m.session, stall, ratesOf(p)...)
@@ -156,7 +156,7 @@ func (m *meter) waitsForLocalRecord(tp state.TopicPartition, id state.BrokerID) 
 		return false
 	}
 	// The leader's local log is empty, or its size is unknown. The run's initial snapshot decides.
-	initial := m.job.Initial
+	initial := m.spec.Initial
 	p := initial.Partition(tp)
 	return p != nil && initial.Topic(tp.Topic).CannotStartCopy(p, initial.Broker(id))
 }

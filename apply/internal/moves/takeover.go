@@ -98,7 +98,7 @@ func (k *Reassign) chooseTakeover(m *move, p *state.Partition) plans.Replacement
 	if takeover != plans.CancelFirst {
 		return takeover
 	}
-	plannedOrigin := k.job.Assignment(tp).Origin // The plan sets Origin only if it shows a cancel.
+	plannedOrigin := k.spec.Assignment(tp).Origin // The plan sets Origin only if it shows a cancel.
 	planShowsThisCancel := state.SameSet(k.originOf(tp), plannedOrigin)
 	if planShowsThisCancel {
 		return plans.CancelFirst

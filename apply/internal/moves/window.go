@@ -17,7 +17,7 @@ import (
 // schedule, so that the plan's estimate follows the same ones.
 type window struct {
 	session       *session.Session
-	job           *step.Job
+	spec          *step.Spec
 	leaderChanges *step.LeaderBudget
 
 	meter *meter
@@ -44,7 +44,7 @@ func (w *window) refresh() {
 func (w *window) rebuild(ignored map[*move]bool) {
 	w.refreshedFor = w.session.View
 	w.busyBrokers = map[int32]bool{}
-	w.schedule = schedule.NewWindow(plans.LimitsOf(w.job.Limits), len(w.meter.brokers))
+	w.schedule = schedule.NewWindow(plans.LimitsOf(w.spec.Limits), len(w.meter.brokers))
 	w.schedule.PollSeconds = w.session.Poll.Interval.Seconds()
 	// These two rates are measured. The three below come from the throttle.
 	w.schedule.ReceiveRates = w.meter.speeds.receiving.rates(len(w.meter.brokers))
@@ -78,7 +78,7 @@ func (w *window) countsTowardLimits(m *move) bool {
 // barelyCopies reports whether a move has stalled, or is slowed by a pause. Such a move may not end for a long time.
 // If it kept its place, then with a limit of one move, no other move could start.
 func (w *window) barelyCopies(m *move) bool {
-	return m.stalled() || pauseSlows(w.session, w.job, m.Partition())
+	return m.stalled() || pauseSlows(w.session, w.spec, m.Partition())
 }
 
 // isRepairAwaitingMetadata reports whether m repairs a partition that refuses writes, and only waits for brokers whose
@@ -124,7 +124,7 @@ func (w *window) choose(candidates []*move) []*move {
 // makeWayForRepairs keeps the copies that somebody has slowed from holding up those that restore writes. If there are
 // both, it frees the places of the slowed copies, and returns only the repairs. Otherwise it returns all candidates.
 func (w *window) makeWayForRepairs(candidates []*move) []*move {
-	isRepair := func(m *move) bool { return restoresWrites(w.session, w.job, *m.Move) }
+	isRepair := func(m *move) bool { return restoresWrites(w.session, w.spec, *m.Move) }
 	slowed := lists.Filter(w.meter.queue.front, func(m *move) bool {
 		return m.Status == step.Submitted && hasCeiling(w.session, m) && !isRepair(m)
 	})

@@ -31,7 +31,7 @@ import (
 //  4. [writeGuard.addWanted] requests the holds. So a move that needs a new hold starts in a later round.
 type writeGuard struct {
 	session  *session.Session
-	job      *step.Job
+	spec     *step.Spec
 	settings *settings.Settings
 
 	// holding marks the topics whose hold this run has requested.
@@ -51,10 +51,10 @@ type writeGuard struct {
 	cancelAgainAt map[state.TopicPartition]time.Time
 }
 
-func newWriteGuard(s *session.Session, job *step.Job, temp *settings.Settings) *writeGuard {
+func newWriteGuard(s *session.Session, spec *step.Spec, temp *settings.Settings) *writeGuard {
 	return &writeGuard{
 		session:  s,
-		job:      job,
+		spec:     spec,
 		settings: temp,
 		holding:  map[string]bool{},
 		overdue:  map[string]bool{},
@@ -67,7 +67,7 @@ func newWriteGuard(s *session.Session, job *step.Job, temp *settings.Settings) *
 
 // needsMinISRHold reports whether a move must wait for its topic's hold before it starts.
 func (g *writeGuard) needsMinISRHold(m *move) bool {
-	hold := g.job.MinISRHolds[m.Topic]
+	hold := g.spec.MinISRHolds[m.Topic]
 	if hold == nil || slices.Contains(g.session.Recorded.GaveUp, m.Topic) {
 		return false
 	}
@@ -139,7 +139,7 @@ func (g *writeGuard) confirm(moves []*move) ([]*move, error) {
 	}
 	moves = lists.Filter(moves, func(m *move) bool { return g.unsafe[m] == nil })
 	for _, m := range moves {
-		if hold := g.job.MinISRHolds[m.Topic]; hold != nil && raisesEffectiveMinISR(m, hold.Before) {
+		if hold := g.spec.MinISRHolds[m.Topic]; hold != nil && raisesEffectiveMinISR(m, hold.Before) {
 			g.overdue[m.Topic] = !g.isHeld(m)
 		}
 	}
@@ -154,7 +154,7 @@ func (g *writeGuard) isHeld(m *move) bool {
 // awaitsHold reports whether a move in flight has started without its hold, and should still get it.
 func (g *writeGuard) awaitsHold(m *move) bool {
 	return g.overdue[m.Topic] && !slices.Contains(g.session.Recorded.GaveUp, m.Topic) &&
-		raisesEffectiveMinISR(m, g.job.MinISRHolds[m.Topic].Before)
+		raisesEffectiveMinISR(m, g.spec.MinISRHolds[m.Topic].Before)
 }
 
 // refresh asks the leaders again about the pending moves that were unsafe.
@@ -195,7 +195,7 @@ func (g *writeGuard) askLeaders(moves []*move) error {
 }
 
 func (g *writeGuard) heldValue(topic string) string {
-	return strconv.Itoa(g.job.MinISRHolds[topic].Value)
+	return strconv.Itoa(g.spec.MinISRHolds[topic].Value)
 }
 
 // addWanted adds the holds that are needed in this round to wanted. The run restores the usual min ISR of every topic
@@ -205,7 +205,7 @@ func (g *writeGuard) heldValue(topic string) string {
 //   - Its hold was begun by prepare or by an earlier run, and a pending move needs the hold; see justifiesHold.
 func (g *writeGuard) addWanted(wanted temporary.Wanted, q *queue) {
 	moves := q.all()
-	if len(g.job.MinISRHolds) == 0 {
+	if len(g.spec.MinISRHolds) == 0 {
 		// The plan has no holds, so only the moves in flight matter. These are all in the short front part of the queue.
 		moves = slices.Values(q.front)
 	}

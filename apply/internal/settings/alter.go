@@ -96,7 +96,7 @@ func (s *Settings) reportThrottles(confirmed []temporary.Setting) {
 	if len(rates) > 0 {
 		rate, verb := slices.Max(rates), "set to"
 		s.firstRate = cmp.Or(s.firstRate, rate)
-		canRise := rate < s.job.Limits.BytesPerSecond && !areLowered && s.session.Pause == nil && !s.session.Stopping
+		canRise := rate < s.spec.Limits.BytesPerSecond && !areLowered && s.session.Pause == nil && !s.session.Stopping
 		if canRise && rate == s.firstRate {
 			verb = "starts at"
 		}

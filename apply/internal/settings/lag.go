@@ -145,7 +145,7 @@ func (s *Settings) decide(
 // lacksPlannedMinISR reports whether brokers do not show yet that the plan has lowered a min ISR before its moves. A
 // hold must wait for that. Otherwise it would record the old value, and its restore would undo the plan's change.
 func (s *Settings) lacksPlannedMinISR(key temporary.Key, seen session.Reading) bool {
-	return key.IsMinISR() && s.job.Changes[key.Of].MinISRDuringMoves(seen.Number()) < seen.Number()
+	return key.IsMinISR() && s.spec.Changes[key.Of].MinISRDuringMoves(seen.Number()) < seen.Number()
 }
 
 // replacesLateThrottle reports whether v is a new value for one of ballast's throttles, and brokers can be late to show

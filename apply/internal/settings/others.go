@@ -40,14 +40,14 @@ func (s *Settings) FindCeilings() (found Ceilings) {
 		if record.Lowered != nil {
 			noticed = session.Latest(noticed, record.Lowered.At)
 		}
-		if id, isRate := record.Broker(); isRate && s.job.Initial.Broker(id) != nil {
-			record, _ = s.afterLowering(record, record.OwnValue(s.job.Initial.Broker(id).Config), temporary.Attempt{})
+		if id, isRate := record.Broker(); isRate && s.spec.Initial.Broker(id) != nil {
+			record, _ = s.afterLowering(record, record.OwnValue(s.spec.Initial.Broker(id).Config), temporary.Attempt{})
 		}
 		if _, exists := record.Ceiling(); exists {
 			found.records = append(found.records, record)
 		}
 	}
-	found.areOver = len(found.records) > 0 && !recorded.HasCopiesLeft(s.job.Initial.Snapshot, noticed)
+	found.areOver = len(found.records) > 0 && !recorded.HasCopiesLeft(s.spec.Initial.Snapshot, noticed)
 	return found
 }
 
@@ -68,7 +68,7 @@ func (s *Settings) AdoptCeilings(found Ceilings, lift bool) error {
 		case found.areOver:
 			record.Lowered, record.ShownBy = nil, nil
 		case lift:
-			record = record.AfterLifting(s.job.Limits.BytesPerSecond)
+			record = record.AfterLifting(s.spec.Limits.BytesPerSecond)
 		case s.mayStillHaveCeiling(record):
 			before = max(before, int64(topicconfig.IntValue(record.Lowered.From)))
 		}
@@ -78,8 +78,8 @@ func (s *Settings) AdoptCeilings(found Ceilings, lift bool) error {
 			changed = append(changed, record)
 		}
 	}
-	if s.job.Limits.BytesPerSecond == 0 {
-		s.job.Limits.BytesPerSecond = before
+	if s.spec.Limits.BytesPerSecond == 0 {
+		s.spec.Limits.BytesPerSecond = before
 	}
 	if err := s.observe(changed...); err != nil || len(ended) == 0 {
 		return err
@@ -104,7 +104,7 @@ func (s *Settings) reportLifted(records []temporary.Setting) {
 // mayStillHaveCeiling is false if the start of the run shows that somebody has raised or removed a lowered rate.
 func (s *Settings) mayStillHaveCeiling(record temporary.Setting) bool {
 	id, _ := record.Broker()
-	b := s.job.Initial.Broker(id)
+	b := s.spec.Initial.Broker(id)
 	if b == nil || b.Config == nil {
 		return true
 	}
@@ -125,7 +125,7 @@ func (s *Settings) afterLowering(
 	record temporary.Setting, shown *string, attempt temporary.Attempt,
 ) (temporary.Setting, bool) {
 	_, attempt.Unshown = s.ours.unshownSince(record.Key)
-	return s.ours.complete(record, shown).AfterLowering(shown, attempt, s.job.Limits.BytesPerSecond, s.session.View.At)
+	return s.ours.complete(record, shown).AfterLowering(shown, attempt, s.spec.Limits.BytesPerSecond, s.session.View.At)
 }
 
 // withCeiling returns the record of a wanted value with the ceiling that the last reading shows, or nil if the
@@ -161,7 +161,7 @@ func (s *Settings) afterShown(key temporary.Key, v *wantedValue) *temporary.Sett
 		return nil
 	}
 	// A steered rate returns to the run's throttle again and again, and that must not need a record each time.
-	next, isNeeded := record.AfterShown(v.shownBy, strconv.FormatInt(s.job.Limits.BytesPerSecond, 10))
+	next, isNeeded := record.AfterShown(v.shownBy, strconv.FormatInt(s.spec.Limits.BytesPerSecond, 10))
 	if !isNeeded {
 		return nil
 	}

@@ -24,7 +24,7 @@ func (s *Settings) topicOf(key temporary.Key) *state.Topic {
 // isRecreated reports whether a key's topic was deleted and created again since the plan was made.
 func (s *Settings) isRecreated(key temporary.Key) bool {
 	t := s.topicOf(key)
-	return t != nil && s.job.IsRecreated(t)
+	return t != nil && s.spec.IsRecreated(t)
 }
 
 // recordOf returns the journal's record of a key. It returns nil if there is none, or if the record

@@ -5,7 +5,7 @@
 //   - A [Task] is a part of a step that succeeds or fails on its own. Reassignments, elections and demotions have
 //     one task per partition, and moves between log dirs one per replica. Any other step is a single task.
 //   - An [Observation] says how far a task is. The task's Kind finds that out by looking at the cluster.
-//   - The [Job] has the plan and its limits.
+//   - The [Spec] has the plan and its limits.
 //
 // Read kind.go first. states.go has the states of a task.
 package step

@@ -8,9 +8,9 @@ import (
 	"ballast/state"
 )
 
-// Job holds the plan that a run carries out, and the state of the cluster at its start. It does not change
+// Spec holds the plan that a run carries out, and the state of the cluster at its start. It does not change
 // once the run has its tasks.
-type Job struct {
+type Spec struct {
 	Plan *plans.Plan
 	// Declared is the configuration. It is empty if the run has none.
 	Declared *config.Desired
@@ -28,11 +28,11 @@ type Job struct {
 	Initial *session.View
 }
 
-// NewJob returns the job for a plan, starting from the session's current view. If throttle is not nil, it
+// NewSpec returns the Spec for a plan, starting from the session's current view. If throttle is not nil, it
 // replaces the plan's throttle. The unit is bytes per second, and 0 turns the throttle off.
-func NewJob(s *session.Session, plan *plans.Plan, throttle *int64) *Job {
+func NewSpec(s *session.Session, plan *plans.Plan, throttle *int64) *Spec {
 	withOriginalMinISRs := temporary.WithoutHolds(s.View.Snapshot, s.Recorded.SortedSettings())
-	j := &Job{
+	spec := &Spec{
 		Plan:          plan,
 		Declared:      &config.Desired{},
 		Limits:        plan.Apply,
@@ -41,23 +41,23 @@ func NewJob(s *session.Session, plan *plans.Plan, throttle *int64) *Job {
 		MinISRHolds:   map[string]*plans.TemporaryMinISR{},
 		Initial:       session.NewView(withOriginalMinISRs, s.View.At),
 	}
-	if j.ThrottleGiven {
-		j.Limits.Throttle = config.Throttle{BytesPerSecond: *throttle}
+	if spec.ThrottleGiven {
+		spec.Limits.Throttle = config.Throttle{BytesPerSecond: *throttle}
 	}
-	minISR := j.Initial.MinISRs()
+	minISR := spec.Initial.MinISRs()
 	for i := range plan.Changes {
 		c := &plan.Changes[i]
-		j.Changes[c.Topic] = c
-		if h := plans.TemporaryMinISRFor(c, j.Initial.Snapshot, minISR[c.Topic]); h != nil {
-			j.MinISRHolds[c.Topic] = h
+		spec.Changes[c.Topic] = c
+		if h := plans.TemporaryMinISRFor(c, spec.Initial.Snapshot, minISR[c.Topic]); h != nil {
+			spec.MinISRHolds[c.Topic] = h
 		}
 	}
-	return j
+	return spec
 }
 
 // Assignment returns the plan's assignment of a partition. If the plan has none, the result is empty, but not nil.
-func (j *Job) Assignment(tp state.TopicPartition) *plans.Assignment {
-	if c := j.Changes[tp.Topic]; c != nil {
+func (spec *Spec) Assignment(tp state.TopicPartition) *plans.Assignment {
+	if c := spec.Changes[tp.Topic]; c != nil {
 		if a := c.Assignment(tp.Partition); a != nil {
 			return a
 		}
@@ -66,13 +66,13 @@ func (j *Job) Assignment(tp state.TopicPartition) *plans.Assignment {
 }
 
 // OnlyBalances reports whether the balance block is the plan's only -target, as in a scheduled job.
-func (j *Job) OnlyBalances() bool { return len(j.Plan.Targets) == 1 && j.Plan.Targets[0] == "balance" }
+func (spec *Spec) OnlyBalances() bool { return len(spec.Plan.Targets) == 1 && spec.Plan.Targets[0] == "balance" }
 
 // StepsOf returns the plan's steps of a kind.
-func (j *Job) StepsOf(kind plans.Kind) (steps []*plans.Step) {
-	for i := range j.Plan.Steps {
-		if j.Plan.Steps[i].Kind == kind {
-			steps = append(steps, &j.Plan.Steps[i])
+func (spec *Spec) StepsOf(kind plans.Kind) (steps []*plans.Step) {
+	for i := range spec.Plan.Steps {
+		if spec.Plan.Steps[i].Kind == kind {
+			steps = append(steps, &spec.Plan.Steps[i])
 		}
 	}
 	return steps
@@ -84,10 +84,10 @@ var Recreated = Conflict("it was deleted and created again")
 // IsRecreated reports whether a topic was deleted and created again under the same name. It compares the
 // topic's id (KIP-516) with the id in the plan or, if the plan has none, with the id at the start of the
 // run.
-func (j *Job) IsRecreated(t *state.Topic) bool {
-	if c := j.Changes[t.Name]; c != nil && c.TopicID != "" && t.ID != "" {
+func (spec *Spec) IsRecreated(t *state.Topic) bool {
+	if c := spec.Changes[t.Name]; c != nil && c.TopicID != "" && t.ID != "" {
 		return c.TopicID != t.ID
 	}
-	was := j.Initial.Topic(t.Name)
+	was := spec.Initial.Topic(t.Name)
 	return was != nil && was.HasDifferentID(t)
 }
