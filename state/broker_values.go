@@ -24,19 +24,19 @@ type BrokerValue struct {
 // Brokers that are down, or whose configs are unknown, do not count.
 func (s *Snapshot) Disagreement(key string) (values []BrokerValue) {
 	asked := lists.Filter(s.Brokers, func(b Broker) bool { return b.Alive && b.Config != nil })
-	hasOwnValue, shown := false, 0
+	hasOverride, shown := false, 0
 	for _, alike := range lists.GroupBy(asked, func(b Broker) string { return b.TopicDefault(key).Value }) {
 		v := BrokerValue{Value: alike[0].TopicDefault(key).Value}
 		for _, b := range alike {
 			v.Brokers = append(v.Brokers, b.ID)
-			hasOwnValue = hasOwnValue || b.TopicDefault(key).Source == SourceBroker
+			hasOverride = hasOverride || b.TopicDefault(key).Source == SourceBroker
 		}
 		if v.Value != "" {
 			shown++
 		}
 		values = append(values, v)
 	}
-	if len(values) < 2 || (shown < 2 && !hasOwnValue) {
+	if len(values) < 2 || (shown < 2 && !hasOverride) {
 		return nil
 	}
 	slices.SortFunc(values, func(a, b BrokerValue) int {

@@ -46,7 +46,7 @@ func (r *applyRun) checkLosses(ctx context.Context, live *state.Snapshot) error 
 			return ReadError(ctx, err)
 		}
 		losses = slices.DeleteFunc(losses, func(e plans.Edit) bool {
-			_, after := e.Own()
+			_, after := e.Explicit()
 			return e.Same(e.Read(live).Value, after)
 		})
 	}
@@ -181,7 +181,7 @@ func (r *applyRun) refuseRepeated(repeated []plans.Edit, open map[plans.Key]jour
 	var targets []string
 	isConcerned := map[plans.Address]bool{}
 	for _, e := range repeated {
-		difference, consent := e.DescribeDifference(e.Own()), "allow_data_loss"
+		difference, consent := e.DescribeDifference(e.Explicit()), "allow_data_loss"
 		if e.Field == plans.FieldExists {
 			difference, consent = "the topic exists", "absent_topic block"
 			refusal.Next = adviceToKeepRecords + " For a topic, remove its absent_topic block."

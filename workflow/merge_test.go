@@ -134,7 +134,7 @@ func TestAMergeDoesNotRepeatARequestThatWasSentLongAgo(t *testing.T) {
 		Key:      plans.TopicKey("a", plans.FieldConfig, "segment.ms"),
 		Since:    since,
 		SinceDir: "kafka",
-		Expected: []plans.OwnValue{plans.Absent},
+		Expected: []plans.ExplicitValue{plans.Absent},
 	}
 	for _, sent := range [][]journal.Sent{nil, {{At: time.Now().Add(-time.Hour)}}} {
 		key.Sent = sent

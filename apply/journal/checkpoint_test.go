@@ -90,7 +90,7 @@ func drawRecords(t *rapid.T) []Record {
 	holder := &Holder{PID: int(n)}
 	key := OpenChange{
 		Key:      plans.TopicKey("a", plans.FieldReplicationFactor, ""),
-		Expected: []plans.OwnValue{"1"},
+		Expected: []plans.ExplicitValue{"1"},
 		Awaits:   []Request{request},
 	}
 	r := rapid.SampledFrom([]Record{
@@ -206,7 +206,7 @@ func TestSmallMergesDoNotWritePendingChangesAgain(t *testing.T) {
 	for i := range 2000 {
 		key := plans.TopicKey(fmt.Sprintf("t%04d", i), plans.FieldExists, "")
 		pending = append(pending, OpenChange{
-			Key: key, Since: "first", Opened: noon, Expected: []plans.OwnValue{}, Reason: "it is not empty",
+			Key: key, Since: "first", Opened: noon, Expected: []plans.ExplicitValue{}, Reason: "it is not empty",
 		})
 	}
 	require.NoError(t, Open(log, "c1").SaveCursor(t.Context(), "prod", Cursor{Commit: "first", Open: pending}, noon))
@@ -484,7 +484,7 @@ func TestAMinISRIsRestoredToNoMoreThanTheDeclaredValue(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			j := Open(log, "c1")
-			override := hold.OwnValue(map[string]state.ConfigValue{state.MinISRConfig: c.declared})
+			override := hold.Override(map[string]state.ConfigValue{state.MinISRConfig: c.declared})
 			j.LimitRestores(
 				func(string) (*string, bool) { return override, c.declared.Value != "" },
 				func(context.Context) (state.ConfigValue, bool) { return c.declared, true })

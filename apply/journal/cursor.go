@@ -133,7 +133,7 @@ type OpenChange struct {
 	Opened time.Time `json:"opened_at"`
 	// Expected lists the live values that the change is allowed to overwrite. It is empty until such a
 	// value is known.
-	Expected []plans.OwnValue `json:"expected,omitempty"`
+	Expected []plans.ExplicitValue `json:"expected,omitempty"`
 	// Reason says why the last run did not apply the change.
 	Reason string `json:"reason,omitempty"`
 	// BlamesPause is true if Reason is outdated once the pause has ended.
@@ -162,7 +162,7 @@ type OpenChange struct {
 	Sent []Sent `json:"sent,omitempty"`
 	// Value is the value that the change's requests send. It only tells the next job what to wait for. It is empty if
 	// the cluster stores no value for the key. An accepted request of such a change needs no verification.
-	Value plans.OwnValue `json:"value,omitempty"`
+	Value plans.ExplicitValue `json:"value,omitempty"`
 
 	// The next four fields refer to the plan that Cursor.Plan names.
 

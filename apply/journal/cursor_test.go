@@ -21,7 +21,7 @@ func TestOnlyAnAnswerEndsARequestForAKey(t *testing.T) {
 		"unanswered": {Answer{Unanswered: map[int]string{0: "timeout"}}, 1, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			key := OpenChange{Expected: []plans.OwnValue{"1"}, Awaits: []Request{request}}
+			key := OpenChange{Expected: []plans.ExplicitValue{"1"}, Awaits: []Request{request}}
 			s := &State{
 				Begin:   &Begin{Outline: &Outline{Digest: "d"}},
 				cursors: map[string]Cursor{"prod": {Plan: "d", Open: []OpenChange{key}}},
@@ -83,7 +83,7 @@ func TestTheRecordOfACursorHasItsTime(t *testing.T) {
 func TestAnAcceptedValueStaysPendingUntilItIsVerified(t *testing.T) {
 	request := Request{Op(plans.SetConfig), Item{Address: plans.TopicAddress("a"), Step: 1}}
 	open := OpenChange{
-		Key: plans.ConfigKey("a", "segment.ms"), Expected: []plans.OwnValue{"1"}, Value: "2", Awaits: []Request{request},
+		Key: plans.ConfigKey("a", "segment.ms"), Expected: []plans.ExplicitValue{"1"}, Value: "2", Awaits: []Request{request},
 	}
 	s := stateAfter(
 		planOf(1),
@@ -110,7 +110,7 @@ func TestAChangeStaysOpenIfItsPlanDoesOnlyAPart(t *testing.T) {
 func TestOnlyItsEndVerifiesAMove(t *testing.T) {
 	move := MoveRequest(plans.Reassign, "a", 0)
 	open := OpenChange{Key: plans.TopicKey("a", plans.FieldReplicationFactor, ""), Awaits: []Request{move}}
-	open.Expected = []plans.OwnValue{"2"}
+	open.Expected = []plans.ExplicitValue{"2"}
 	open.noteSent(map[Request]requestStage{move: requestSent}, noon)
 	s := &State{cursors: map[string]Cursor{"prod": {Open: []OpenChange{open}}}}
 	got := s.Unverified([]Request{move})

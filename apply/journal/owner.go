@@ -23,7 +23,7 @@ func (s *State) LogDirMoveOwner(request state.AlterLogDir) plans.Owner {
 
 // SettingOwner returns who has set a throttle or a min ISR, given all effective configs of its broker or topic.
 func (s *State) SettingOwner(key temporary.Key, configs map[string]state.ConfigValue) plans.Owner {
-	return s.Owner(s.Settings[key].IsOurs(key.OwnValue(configs)))
+	return s.Owner(s.Settings[key].IsOurs(key.Override(configs)))
 }
 
 // Owner returns the owner of something that the journal has, or lacks.

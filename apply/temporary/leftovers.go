@@ -13,7 +13,7 @@ import (
 // cluster-wide default, because no tool sets one for a move.
 func Throttles(s *state.Snapshot) (keys []Key) {
 	add := func(key Key, configs map[string]state.ConfigValue) {
-		if own := key.OwnValue(configs); own != nil && *own != "" {
+		if own := key.Override(configs); own != nil && *own != "" {
 			keys = append(keys, key)
 		}
 	}

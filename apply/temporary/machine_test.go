@@ -17,8 +17,8 @@ var (
 	unset  = Observed{Known: true}
 )
 
-// ownValue returns an observation of a resource that has its own value for the setting.
-func ownValue(value string) Observed {
+// explicitValue returns an observation of a resource that has its own value for the setting.
+func explicitValue(value string) Observed {
 	return Observed{Known: true, Own: &value, Effective: state.ConfigValue{Value: value, Source: state.SourceTopic}}
 }
 
@@ -42,14 +42,14 @@ func TestSet(t *testing.T) {
 	}{
 		"unknown": {key: rate, want: "5", action: Wait},
 		"first write": {
-			key: rate, want: "5", seen: ownValue("9"), action: Write, written: "5", prior: new("9"),
+			key: rate, want: "5", seen: explicitValue("9"), action: Write, written: "5", prior: new("9"),
 		},
-		"somebody else's equal value": {key: rate, want: "5", seen: ownValue("5"), action: InPlace},
-		"confirmed":                   {key: rate, record: ours, want: "5", seen: ownValue("5"), action: InPlace},
+		"somebody else's equal value": {key: rate, want: "5", seen: explicitValue("5"), action: InPlace},
+		"confirmed":                   {key: rate, record: ours, want: "5", seen: explicitValue("5"), action: InPlace},
 		"an older value shows": {
-			key: rate, record: ours, want: "5", seen: ownValue("4"), attempt: Attempt{InTransit: true}, action: Wait,
+			key: rate, record: ours, want: "5", seen: explicitValue("4"), attempt: Attempt{InTransit: true}, action: Wait,
 		},
-		"back to an older value": {key: rate, record: ours, want: "4", seen: ownValue("4"), action: Write, written: "4"},
+		"back to an older value": {key: rate, record: ours, want: "4", seen: explicitValue("4"), action: Write, written: "4"},
 		"a lost write":           {key: rate, record: ours, want: "5", seen: unset, action: Write, written: "5"},
 		"a write that is on its way": {
 			key: rate, record: ours, want: "5", seen: unset, attempt: Attempt{InTransit: true}, action: Wait,
@@ -58,7 +58,7 @@ func TestSet(t *testing.T) {
 			key:     rate,
 			record:  &Setting{Key: rate, Ours: []string{"5"}, Restored: true},
 			want:    "5",
-			seen:    ownValue("5"),
+			seen:    explicitValue("5"),
 			action:  Write,
 			written: "5",
 		},
@@ -75,7 +75,7 @@ func TestSet(t *testing.T) {
 			key:     list,
 			record:  listed,
 			want:    "0:1",
-			seen:    ownValue("7:9"),
+			seen:    explicitValue("7:9"),
 			attempt: Attempt{Corrected: true},
 			action:  PutBack,
 			written: "7:9,0:1",
@@ -85,27 +85,27 @@ func TestSet(t *testing.T) {
 			key:     list,
 			record:  listed,
 			want:    "2:1",
-			seen:    ownValue("0:1,7:9"),
+			seen:    explicitValue("0:1,7:9"),
 			action:  PutBack,
 			written: "7:9,2:1",
 			prior:   new("7:9"),
 		},
 		"changed by somebody": {
-			key: rate, record: ours, want: "5", seen: ownValue("7"), action: Correct, written: "5", prior: new("7"),
+			key: rate, record: ours, want: "5", seen: explicitValue("7"), action: Correct, written: "5", prior: new("7"),
 		},
 		"changed twice": {
-			key: rate, record: ours, want: "5", seen: ownValue("7"), attempt: Attempt{Corrected: true}, action: Yield,
+			key: rate, record: ours, want: "5", seen: explicitValue("7"), attempt: Attempt{Corrected: true}, action: Yield,
 		},
 		"a list keeps other entries": {
-			key: list, want: "0:1,7:9", seen: ownValue("7:9"), action: Write, written: "7:9,0:1", prior: new("7:9"),
+			key: list, want: "0:1,7:9", seen: explicitValue("7:9"), action: Write, written: "7:9,0:1", prior: new("7:9"),
 		},
-		"a star has all entries": {key: list, want: "0:1", seen: ownValue("*"), action: InPlace},
+		"a star has all entries": {key: list, want: "0:1", seen: explicitValue("*"), action: InPlace},
 		"a hold lowers":          {key: minISR, want: "1", seen: inheritedValue("2"), action: Write, written: "1"},
 		"a hold never raises":    {key: minISR, want: "2", seen: inheritedValue("1"), action: InPlace},
 		"a hold is not needed":   {key: minISR, want: "1", seen: inheritedValue("1"), action: InPlace},
 		"a hold needs the value": {key: minISR, want: "1", seen: unset, action: Wait},
 		"a hold is never corrected": {
-			key: minISR, record: &Setting{Key: minISR, Ours: []string{"1"}}, want: "1", seen: ownValue("3"), action: Yield,
+			key: minISR, record: &Setting{Key: minISR, Ours: []string{"1"}}, want: "1", seen: explicitValue("3"), action: Yield,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -129,28 +129,28 @@ func TestRelease(t *testing.T) {
 		action    Action
 	}{
 		"unknown is not absent":        {record: throttle, seen: Observed{}, inherited: 0, action: Wait},
-		"ours":                         {record: throttle, seen: ownValue("5"), inherited: 0, action: Restore},
+		"ours":                         {record: throttle, seen: explicitValue("5"), inherited: 0, action: Restore},
 		"ours can still be on its way": {record: throttle, seen: unset, inherited: 0, action: Restore},
 		"the restore does not show": {
-			record: Setting{Key: rate, Ours: []string{"5"}, Restored: true}, seen: ownValue("5"), inherited: 0, action: Restore,
+			record: Setting{Key: rate, Ours: []string{"5"}, Restored: true}, seen: explicitValue("5"), inherited: 0, action: Restore,
 		},
 		"the restore shows": {
 			record: Setting{Key: rate, Ours: []string{"5"}, Restored: true}, seen: unset, inherited: 0, action: Forget,
 		},
-		"a newer value": {record: throttle, seen: ownValue("7"), inherited: 0, action: Yield},
+		"a newer value": {record: throttle, seen: explicitValue("7"), inherited: 0, action: Yield},
 		"a deleted topic": {
 			record: hold, seen: Observed{Known: true, Deleted: true}, inherited: 0, action: Forget,
 		},
-		"a higher min ISR":             {record: hold, seen: ownValue("2"), inherited: 3, action: Restore},
-		"an equal min ISR":             {record: hold, seen: ownValue("2"), inherited: 2, action: Restore},
-		"a lower inherited min ISR":    {record: hold, seen: ownValue("2"), inherited: 1, action: Yield},
-		"an unknown inherited min ISR": {record: hold, seen: ownValue("2"), inherited: 0, action: Wait},
+		"a higher min ISR":             {record: hold, seen: explicitValue("2"), inherited: 3, action: Restore},
+		"an equal min ISR":             {record: hold, seen: explicitValue("2"), inherited: 2, action: Restore},
+		"a lower inherited min ISR":    {record: hold, seen: explicitValue("2"), inherited: 1, action: Yield},
+		"an unknown inherited min ISR": {record: hold, seen: explicitValue("2"), inherited: 0, action: Wait},
 		"a lower prior min ISR": {
-			record: Setting{Key: minISR, Prior: new("1"), Ours: []string{"2"}}, seen: ownValue("2"), inherited: 3, action: Yield,
+			record: Setting{Key: minISR, Prior: new("1"), Ours: []string{"2"}}, seen: explicitValue("2"), inherited: 3, action: Yield,
 		},
 		"another config": {
 			record:    Setting{Key: TopicKey("orders", "retention.ms"), Prior: new("1"), Ours: []string{"9"}},
-			seen:      ownValue("9"),
+			seen:      explicitValue("9"),
 			inherited: 0,
 			action:    Yield,
 		},
@@ -164,12 +164,12 @@ func TestRelease(t *testing.T) {
 func TestPlansDoNotSeeAHold(t *testing.T) {
 	_, record := Set(minISR, nil, "1", inheritedValue("2"), Attempt{})
 	for live, want := range map[string]state.ConfigValue{
-		"1": inheritedValue("2").Effective, "3": ownValue("3").Effective,
+		"1": inheritedValue("2").Effective, "3": explicitValue("3").Effective,
 	} {
 		t.Run(live, func(t *testing.T) {
 			s := &state.Snapshot{
 				Topics: []state.Topic{
-					{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: ownValue(live).Effective}},
+					{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: explicitValue(live).Effective}},
 				},
 			}
 			got := WithoutHolds(s, []Setting{record}).Topics[0].Config[minISR.Name]
@@ -188,7 +188,7 @@ func TestPlansSeeAMinISRThatIsNotAHold(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := &state.Snapshot{
-				Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: ownValue("2").Effective}}},
+				Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: explicitValue("2").Effective}}},
 			}
 			assert.Equal(t, "2", WithoutHolds(s, []Setting{record}).Topics[0].Config[minISR.Name].Value)
 		})
@@ -201,9 +201,9 @@ func TestAListKeepsPriorEntriesIfTheyFit(t *testing.T) {
 		want string
 	}{
 		"no list":               {unset, "0:1"},
-		"empty":                 {ownValue(""), "0:1"},
-		"entries":               {ownValue("7:9"), "7:9,0:1"},
-		"no room for the comma": {ownValue(strings.Repeat("1", state.MaxConfigBytes-len("0:1"))), "0:1"},
+		"empty":                 {explicitValue(""), "0:1"},
+		"entries":               {explicitValue("7:9"), "7:9,0:1"},
+		"no room for the comma": {explicitValue(strings.Repeat("1", state.MaxConfigBytes-len("0:1"))), "0:1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, next := Set(TopicKey("orders", state.LeaderList), nil, "0:1", c.seen, Attempt{})
@@ -225,12 +225,12 @@ func TestANewValueDoesNotWaitForTheLastOne(t *testing.T) {
 }
 
 func TestPlansSeeTheOverrideFromBeforeAHold(t *testing.T) {
-	_, record := Set(minISR, nil, "1", ownValue("3"), Attempt{})
+	_, record := Set(minISR, nil, "1", explicitValue("3"), Attempt{})
 	s := &state.Snapshot{
-		Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: ownValue("1").Effective}}},
+		Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: explicitValue("1").Effective}}},
 	}
 	got := WithoutHolds(s, []Setting{{Key: MinISRKey("deleted")}, record}).Topics[0].Config[minISR.Name]
-	assert.Equal(t, ownValue("3").Effective, got)
+	assert.Equal(t, explicitValue("3").Effective, got)
 	assert.Nil(t, record.Inherited)
 	assert.Regexp(t, `--add-config min\.insync\.replicas=3$`, record.UndoCommand())
 }
@@ -242,7 +242,7 @@ func TestAnOldValueOfThisRunIsNeverTakenForSomebodyElses(t *testing.T) {
 		record = new(record.afterWriting(value, ""))
 		history.Add(*record)
 	}
-	shown := ownValue("1")
+	shown := explicitValue("1")
 	action, next := Set(rate, history.WithShown(record, shown.Own), "7", shown, Attempt{Confirmed: true})
 	assert.Equal(t, Write, action)
 	assert.Nil(t, next.Prior)
@@ -252,7 +252,7 @@ func TestAnOldValueOfThisRunIsNeverTakenForSomebodyElses(t *testing.T) {
 }
 
 func TestOneRecordCoversAllValuesOfASteeredRate(t *testing.T) {
-	_, first := Set(rate, nil, "5000000", ownValue("7000000"), Attempt{Suffix: "137"})
+	_, first := Set(rate, nil, "5000000", explicitValue("7000000"), Attempt{Suffix: "137"})
 	assert.Equal(t, "4999137", *first.Latest())
 	restored := first
 	restored.Restored = true
@@ -281,14 +281,14 @@ func TestOneRecordCoversAllValuesOfASteeredRate(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, next := Set(rate, &c.record, c.want, ownValue(c.seen), Attempt{Suffix: c.suffix})
+			_, next := Set(rate, &c.record, c.want, explicitValue(c.seen), Attempt{Suffix: c.suffix})
 			assert.Equal(t, c.covered, c.record.Covers(next), "%+v", next)
 			assert.True(t, next.IsOurs(next.Latest()), "%+v", next)
 		})
 	}
 	for seen, want := range map[string]Action{"123137": Restore, "123000": Yield, "123861": Yield} {
 		t.Run(seen, func(t *testing.T) {
-			assert.Equal(t, want, Release(first, ownValue(seen), 0))
+			assert.Equal(t, want, Release(first, explicitValue(seen), 0))
 		})
 	}
 }
@@ -314,7 +314,7 @@ func TestAHoldOfADeletedTopicHidesNothingOfItsSuccessor(t *testing.T) {
 		t.Run(id, func(t *testing.T) {
 			s := &state.Snapshot{
 				Topics: []state.Topic{
-					{Name: "orders", ID: id, Config: map[string]state.ConfigValue{minISR.Name: ownValue("1").Effective}},
+					{Name: "orders", ID: id, Config: map[string]state.ConfigValue{minISR.Name: explicitValue("1").Effective}},
 				},
 			}
 			assert.Equal(t, want, WithoutHolds(s, []Setting{record}).Topics[0].Config[minISR.Name].Value)
@@ -337,7 +337,7 @@ func TestAMinISRThatEqualsTheInheritedOneIsNotTemporary(t *testing.T) {
 	for inherited, want := range map[string]int{"3": 2, "2": 0} {
 		t.Run(inherited, func(t *testing.T) {
 			s := &state.Snapshot{
-				Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: ownValue("2").Effective}}},
+				Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: explicitValue("2").Effective}}},
 			}
 			record := Setting{
 				Key: minISR, Inherited: &state.ConfigValue{Value: inherited, Source: state.SourceCluster}, Ours: []string{"2"},
@@ -359,7 +359,7 @@ func TestAPlanSeesThroughOnlyAMinISRThatBallastHasLowered(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := &state.Snapshot{
-				Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{c.key.Name: ownValue("2").Effective}}},
+				Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{c.key.Name: explicitValue("2").Effective}}},
 			}
 			got := WithoutHolds(s, []Setting{{Key: c.key, Prior: &c.prior, Ours: []string{"2"}}}).Topics[0]
 			assert.Equal(t, c.want, got.Config[c.key.Name].Value)

@@ -82,9 +82,9 @@ func (k Key) String() string {
 	return k.Name + " of broker " + k.Of
 }
 
-// OwnValue returns the value that is set on the key's resource itself, given all effective configs of that
+// Override returns the value that is set on the key's resource itself, given all effective configs of that
 // resource. It returns nil if the value is inherited or not set.
-func (k Key) OwnValue(configs map[string]state.ConfigValue) *string {
+func (k Key) Override(configs map[string]state.ConfigValue) *string {
 	own := state.SourceBroker
 	if k.Type == state.TopicResource {
 		own = state.SourceTopic

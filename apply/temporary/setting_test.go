@@ -23,7 +23,7 @@ func TestAKeyBelongsToOneResource(t *testing.T) {
 			assert.Equal(t, words, c.key.String())
 			assert.Equal(t, c.own == state.SourceBroker, ofBroker)
 			for _, source := range []state.ConfigSource{state.SourceTopic, state.SourceBroker, state.SourceCluster} {
-				isOwn := c.key.OwnValue(map[string]state.ConfigValue{"x": {Source: source}}) != nil
+				isOwn := c.key.Override(map[string]state.ConfigValue{"x": {Source: source}}) != nil
 				assert.Equal(t, source == c.own, isOwn, "%s from %v", words, source)
 			}
 		})

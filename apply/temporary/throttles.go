@@ -30,7 +30,7 @@ func ListThrottles(snap *state.Snapshot, recorded map[Key]Setting) []Throttle {
 			return
 		}
 		throttle := Throttle{Resource: k.Resource(), Name: k.Name, Value: v.Value, Source: v.Source}
-		setOnResource := k.OwnValue(config) // It is nil if the value is inherited.
+		setOnResource := k.Override(config) // It is nil if the value is inherited.
 		if record, ok := recorded[k]; ok && record.IsOurs(setOnResource) {
 			throttle.Ours = true
 			throttle.Prior = record.Prior

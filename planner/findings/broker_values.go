@@ -20,8 +20,9 @@ const DefaultHidden = "default_hidden"
 
 var brokerDefaults = state.Entity{Block: state.BrokerDefaults.Block}
 
-// OwnValue is a dynamic config that is set on one broker, and hides the cluster's default. No block can declare it.
-type OwnValue struct {
+// BrokerOverride is a dynamic config that is set on one broker, and hides the cluster's default. No block can declare
+// it.
+type BrokerOverride struct {
 	Broker *state.Broker
 	Key    *state.ValueKey
 	Value  string
@@ -29,9 +30,9 @@ type OwnValue struct {
 	Contradicts *string
 }
 
-// OwnValues returns the brokers' own values for a key of state.BrokerDefaults. A service tunes the brokers of a hosted
-// cluster, so their values count only if broker_defaults declares the key.
-func OwnValues(d *config.Desired, s *state.Snapshot, key *state.ValueKey) (all []OwnValue) {
+// BrokerOverrides returns the brokers' own values for a key of state.BrokerDefaults. A service tunes the brokers of a
+// hosted cluster, so their values count only if broker_defaults declares the key.
+func BrokerOverrides(d *config.Desired, s *state.Snapshot, key *state.ValueKey) (all []BrokerOverride) {
 	var declared *string
 	if block := d.ValueBlock(brokerDefaults); block != nil {
 		declared = plans.ValueIn(block.Values, key.Name)
@@ -41,7 +42,7 @@ func OwnValues(d *config.Desired, s *state.Snapshot, key *state.ValueKey) (all [
 	}
 	for i := range s.Brokers {
 		if own := s.Brokers[i].Config[key.Name]; own.Source == state.SourceBroker {
-			v := OwnValue{Broker: &s.Brokers[i], Key: key, Value: own.Value}
+			v := BrokerOverride{Broker: &s.Brokers[i], Key: key, Value: own.Value}
 			if !config.SameValue(key, declared, &own.Value) {
 				v.Contradicts = declared
 			}
@@ -53,7 +54,7 @@ func OwnValues(d *config.Desired, s *state.Snapshot, key *state.ValueKey) (all [
 
 // DescribeFor returns words such as "broker 2 has its own log.retention.ms (2 hours)", for brokers that share the
 // value.
-func (v OwnValue) DescribeFor(ids ...state.BrokerID) string {
+func (v BrokerOverride) DescribeFor(ids ...state.BrokerID) string {
 	value := plans.FormatValue(brokerDefaults, v.Key.Name, &v.Value)
 	format := english.PluralWord(len(ids), "broker %s has its own %s (%s)", "brokers %s have their own %s (%s)")
 	all := phrase.Fold(ids, len(ids), func(id state.BrokerID) string { return fmt.Sprint(id) })
@@ -62,8 +63,8 @@ func (v OwnValue) DescribeFor(ids ...state.BrokerID) string {
 
 // Removal returns the command that removes the value. If that can delete records, it instead names them, and returns
 // the config that keeps them. If no command or config is safe, the remedy has only a note. lost comes from
-// plans.LossesWithoutOwnValue.
-func (v OwnValue) Removal(d *config.Desired, s *state.Snapshot, lost plans.InheritedLoss) (diag.Remedy, string) {
+// plans.LossesWithoutOverride.
+func (v BrokerOverride) Removal(d *config.Desired, s *state.Snapshot, lost plans.InheritedLoss) (diag.Remedy, string) {
 	note := func(text string) diag.Remedy { return diag.Remedy{Notes: []string{text}} }
 	sides := Disagreement(s, v.Key)
 	switch {
@@ -95,7 +96,7 @@ func (v OwnValue) Removal(d *config.Desired, s *state.Snapshot, lost plans.Inher
 }
 
 // keepsWritesWorking reports whether the value is a min ISR without which one of its partitions would refuse writes.
-func (v OwnValue) keepsWritesWorking(s *state.Snapshot) bool {
+func (v BrokerOverride) keepsWritesWorking(s *state.Snapshot) bool {
 	if v.Key.Name != state.MinISRConfig {
 		return false
 	}
@@ -119,8 +120,8 @@ func Disagreement(s *state.Snapshot, key *state.ValueKey) []state.BrokerValue {
 	return values
 }
 
-func contradictions(c *cluster, key *state.ValueKey) []OwnValue {
-	return lists.Filter(OwnValues(c.config, c.snapshot, key), func(v OwnValue) bool { return v.Contradicts != nil })
+func contradictions(c *cluster, key *state.ValueKey) []BrokerOverride {
+	return lists.Filter(BrokerOverrides(c.config, c.snapshot, key), func(v BrokerOverride) bool { return v.Contradicts != nil })
 }
 
 // hiddenDefaults names the declared broker defaults that have no effect on a broker, because that broker has another
@@ -131,12 +132,12 @@ func hiddenDefaults(c *cluster) (found []Finding) {
 		if len(hiding) == 0 {
 			continue
 		}
-		ids := lists.Map(hiding, func(v OwnValue) state.BrokerID { return v.Broker.ID })
+		ids := lists.Map(hiding, func(v BrokerOverride) state.BrokerID { return v.Broker.ID })
 		summary := fmt.Sprintf("The default of %s has no effect on %s", key.Name, phrase.Brokers(ids))
 		// The user can run the command before or after the plan, which can change the default.
-		lost := plans.LossesWithoutOwnValue(c.live, key.Topic)(c.live.Broker(ids[0]))
+		lost := plans.LossesWithoutOverride(c.live, key.Topic)(c.live.Broker(ids[0]))
 		if lost.Topics == nil && c.snapshot != c.live {
-			lost = plans.LossesWithoutOwnValue(c.snapshot, key.Topic)(hiding[0].Broker)
+			lost = plans.LossesWithoutOverride(c.snapshot, key.Topic)(hiding[0].Broker)
 		}
 		remedy, loss := hiding[0].Removal(c.config, c.live, lost)
 		detail := joinSentences(phrase.Capitalize(hiding[0].DescribeFor(ids[0]))+".",

@@ -72,7 +72,7 @@ func TestAHiddenQuotaPointsToABlockThatCanBeChanged(t *testing.T) {
 	assert.Empty(t, diagnose(config.ValueBlock{Entity: brokerDefaults}))
 }
 
-func TestADefaultIsHiddenByABrokersOwnValue(t *testing.T) {
+func TestADefaultIsHiddenByABrokersOverride(t *testing.T) {
 	d := &config.Desired{
 		Values: []config.ValueBlock{{Entity: brokerDefaults, Values: map[string]string{"num.io.threads": "8"}}},
 	}

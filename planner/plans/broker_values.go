@@ -36,13 +36,13 @@ func WarningBeforeReset(s *state.Snapshot, broker *state.Broker, key *state.Valu
 		"Otherwise that command can set the retention to 7 days, and delete records (KAFKA-17584)."
 }
 
-// LossesWithoutOwnValue returns a function that finds the records which a broker can delete if its own default for a
+// LossesWithoutOverride returns a function that finds the records which a broker can delete if its own default for a
 // topic config is removed. That covers all topics on the broker, declared or not. If they lose different records, the
 // result has one of these losses. Its Topics is nil if there is none. An unknown fallback counts as a loss.
 //
 // Somebody can also remove the broker's other values. For example, a shorter retention is harmless only while the
 // broker has its own cleanup.policy=compact. So the removal must be harmless both with and without those values.
-func LossesWithoutOwnValue(s *state.Snapshot, key string) func(*state.Broker) InheritedLoss {
+func LossesWithoutOverride(s *state.Snapshot, key string) func(*state.Broker) InheritedLoss {
 	var groups [][]*state.Topic // The topics of a group lose the same records.
 	if CanDeleteRecords(key) {
 		mayInherit := func(t *state.Topic) bool { return t.Config[key].Source != state.SourceTopic }

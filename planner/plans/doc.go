@@ -10,7 +10,7 @@
 //   - edit.go lists all changes of a plan in one form, for code that counts or filters them.
 //   - order.go derives the steps from the changes.
 //   - codec.go reads and writes the document.
-//   - own_value.go reads, compares and formats the values that an object sets itself, and does not inherit.
+//   - explicit_value.go reads, compares and formats the values that an object sets itself, and does not inherit.
 //   - left_out.go lets a plan run in spite of an error, if the plan leaves out the part that has the error.
 //
 // Four checks protect a cluster from a plan:

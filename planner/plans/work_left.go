@@ -63,7 +63,7 @@ func (w workCheck) isEditLeft(e *Edit) bool {
 	}
 	// Any other value than the old one is either the planned value, or a later choice.
 	now := e.liveValue(w.live)
-	before, _ := e.Own()
+	before, _ := e.Explicit()
 	return !w.isApplied[e.Key] && (now.IsUnknown() || e.Same(now.Value, before))
 }
 

@@ -191,7 +191,7 @@ func TestCommittedOffsetsAreUnknownIfGroupsCanBeHidden(t *testing.T) {
 	assert.True(t, snap.IsUnread(state.PartGroups))
 }
 
-func TestASnapshotKeepsABrokersOwnValuesAndThoseThatPlansNeed(t *testing.T) {
+func TestASnapshotKeepsABrokersOverridesAndThoseThatPlansNeed(t *testing.T) {
 	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
 		require.NoError(t, n.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "1"}, "log.segment.bytes",
 			new("2000000")))

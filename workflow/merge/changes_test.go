@@ -27,7 +27,7 @@ func TestAnOpenKeyCountsOnlyIfGitConfirmsIt(t *testing.T) {
 		"a broken topic": {brokenTopic, unknown},
 	} {
 		t.Run(name, func(t *testing.T) {
-			key := journal.OpenChange{Key: segmentKey, Since: c.since, Expected: []plans.OwnValue{`"1"`}}
+			key := journal.OpenChange{Key: segmentKey, Since: c.since, Expected: []plans.ExplicitValue{`"1"`}}
 			assert.Equal(t, c.want, outcome(decide(t, withSegment(2), withSegment(2), cluster("1"), acceptAll, key)))
 		})
 	}
@@ -72,7 +72,7 @@ func TestOpenKeysNeedOnlyTheirTopics(t *testing.T) {
 		}
 	`
 	since, head := withSegment(1)+"\n"+others, withSegment(2)
-	open := []journal.OpenChange{{Key: segmentKey, Since: since, Expected: []plans.OwnValue{`"1"`}}}
+	open := []journal.OpenChange{{Key: segmentKey, Since: since, Expected: []plans.ExplicitValue{`"1"`}}}
 	m := mergeOf(t, head, journal.Cursor{Commit: head, Open: open}, cluster("1"))
 	topics := 0
 	m.Read = func(commit, _ string, only config.Part) (*Version, error) {
@@ -86,17 +86,17 @@ func TestOpenKeysNeedOnlyTheirTopics(t *testing.T) {
 
 func TestAKeyIsAsOldAsItsFirstMerge(t *testing.T) {
 	now := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
-	earlier := journal.OpenChange{Key: segmentKey, Opened: now.Add(-time.Hour), Expected: []plans.OwnValue{`"0"`}}
+	earlier := journal.OpenChange{Key: segmentKey, Opened: now.Add(-time.Hour), Expected: []plans.ExplicitValue{`"0"`}}
 	for _, test := range []struct {
 		live string
 		open []journal.OpenChange
 		want journal.OpenChange
 	}{
-		{"1", nil, journal.OpenChange{Opened: now, Expected: []plans.OwnValue{`"1"`, `"2"`}}},
+		{"1", nil, journal.OpenChange{Opened: now, Expected: []plans.ExplicitValue{`"1"`, `"2"`}}},
 		{
 			"0",
 			[]journal.OpenChange{earlier},
-			journal.OpenChange{Opened: earlier.Opened, Expected: []plans.OwnValue{`"0"`, `"2"`}},
+			journal.OpenChange{Opened: earlier.Opened, Expected: []plans.ExplicitValue{`"0"`, `"2"`}},
 		},
 	} {
 		t.Run(test.live, func(t *testing.T) {

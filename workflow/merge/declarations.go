@@ -18,10 +18,10 @@ import (
 
 // value is what a configuration declares for a key. The zero value means that the key is not declared.
 type value struct {
-	// own is the declared value itself, in the form that plans.Key.Read returns. For a rule, it is the rule as JSON.
+	// explicit is the declared value itself, in the form that plans.Key.Read returns. For a rule, it is the rule as JSON.
 	// plans.Absent declares that a topic must not exist, or that a setting must be removed. In contrast, "" declares
 	// nothing.
-	own plans.OwnValue
+	explicit plans.ExplicitValue
 	// context describes other declarations that affect what the value does. If they change, the key counts
 	// as changed.
 	context string
@@ -38,7 +38,7 @@ type value struct {
 	block config.Grantee
 }
 
-func (v value) isDeclared() bool { return v.own != "" }
+func (v value) isDeclared() bool { return v.explicit != "" }
 
 // values maps keys to their declared values.
 type values map[plans.Key]value
@@ -62,16 +62,16 @@ func declare(versions Versions) *declarations {
 		for _, acl := range p.ACLs {
 			// d.Principals starts with the latest version, so the first declaration of an ACL wins.
 			if key := plans.ACLKey(acl); !d.values[key].isDeclared() {
-				d.values[key] = value{own: plans.Present, acl: &acl, block: blockOf(p)}
+				d.values[key] = value{explicit: plans.Present, acl: &acl, block: blockOf(p)}
 			}
 		}
 	}
 	if d.Balance != nil {
-		d.values[plans.BalanceKey] = value{own: asJSON(d.Balance), context: d.movableTopics(), brokers: d.Brokers}
+		d.values[plans.BalanceKey] = value{explicit: asJSON(d.Balance), context: d.movableTopics(), brokers: d.Brokers}
 	}
 	d.addLockoutConsent()
 	d.addValues()
-	d.values[plans.ThrottleKey] = value{own: asJSON(d.Apply.Throttle)}
+	d.values[plans.ThrottleKey] = value{explicit: asJSON(d.Apply.Throttle)}
 	return d
 }
 
@@ -111,7 +111,7 @@ func consentKey(address plans.Address) plans.Key {
 }
 
 // consentValue returns the value of a block's allow_data_loss.
-func consentValue(c config.Consent) value { return value{own: plans.OwnValue(c.String())} }
+func consentValue(c config.Consent) value { return value{explicit: plans.ExplicitValue(c.String())} }
 
 // consentAt returns the allow_data_loss of the block at an address.
 func (d *declarations) consentAt(address plans.Address) config.Consent {
@@ -133,7 +133,7 @@ func (d *declarations) topicValues(name string) values {
 	}
 	all := values{}
 	if d.Topic(name) != nil {
-		all[plans.TopicKey(name, plans.FieldExists, "")] = value{own: plans.Present}
+		all[plans.TopicKey(name, plans.FieldExists, "")] = value{explicit: plans.Present}
 	}
 	if absent := d.absentBlock(name); absent != nil {
 		all.addAbsentTopic(absent)
@@ -169,15 +169,15 @@ func (d *declarations) settingsOf(name string, from *config.Desired) *config.Top
 }
 
 func (all values) addAbsentTopic(a *config.AbsentTopic) {
-	all[plans.TopicKey(a.Name, plans.FieldExists, "")] = value{own: plans.Absent}
+	all[plans.TopicKey(a.Name, plans.FieldExists, "")] = value{explicit: plans.Absent}
 	if a.MaxBytes > 0 {
-		all[plans.TopicKey(a.Name, plans.FieldConsent, "max_bytes")] = value{own: plans.Number(a.MaxBytes)}
+		all[plans.TopicKey(a.Name, plans.FieldConsent, "max_bytes")] = value{explicit: plans.Number(a.MaxBytes)}
 	}
 	if a.AllowRemote {
-		all[plans.TopicKey(a.Name, plans.FieldConsent, "allow_remote")] = value{own: on}
+		all[plans.TopicKey(a.Name, plans.FieldConsent, "allow_remote")] = value{explicit: on}
 	}
 	if a.AllowUnknownSize {
-		all[plans.TopicKey(a.Name, plans.FieldConsent, "allow_unknown_size")] = value{own: on}
+		all[plans.TopicKey(a.Name, plans.FieldConsent, "allow_unknown_size")] = value{explicit: on}
 	}
 }
 
@@ -187,13 +187,13 @@ func (all values) addTopicSettings(name string, t *config.Topic, from *config.De
 		all[consentKey(plans.TopicAddress(name))] = consentValue(t.AllowDataLoss)
 	}
 	if t.Partitions > 0 {
-		all[plans.TopicKey(name, plans.FieldPartitions, "")] = value{own: plans.Number(t.Partitions)}
+		all[plans.TopicKey(name, plans.FieldPartitions, "")] = value{explicit: plans.Number(t.Partitions)}
 	}
 	if t.ReplicationFactor > 0 {
-		all[plans.TopicKey(name, plans.FieldReplicationFactor, "")] = value{own: plans.Number(t.ReplicationFactor)}
+		all[plans.TopicKey(name, plans.FieldReplicationFactor, "")] = value{explicit: plans.Number(t.ReplicationFactor)}
 	}
 	for item, text := range t.Config {
-		all[plans.ConfigKey(name, item)] = value{own: plans.SetTo(text)}
+		all[plans.ConfigKey(name, item)] = value{explicit: plans.SetTo(text)}
 	}
 	ofReplicas, ofLeaders := placementOf(t, from)
 	all[plans.TopicKey(name, plans.FieldReplicas, "")] = ofReplicas
@@ -210,14 +210,14 @@ func placementOf(t *config.Topic, from *config.Desired) (ofReplicas, ofLeaders v
 		}
 	}
 	// Add the members of the topic's broker class, so that an edit of the class counts as a change of the topic.
-	ofReplicas = value{own: asJSON(replicas), rules: replicas}
+	ofReplicas = value{explicit: asJSON(replicas), rules: replicas}
 	for _, class := range from.Classes {
 		if class.Name == replicas.Class {
 			ofReplicas.class = &config.Replicas{Brokers: class.Brokers, Racks: class.Racks}
-			ofReplicas.own += " with " + asJSON(ofReplicas.class)
+			ofReplicas.explicit += " with " + asJSON(ofReplicas.class)
 		}
 	}
-	ofLeaders = value{own: asJSON(leaders), rules: leaders}
+	ofLeaders = value{explicit: asJSON(leaders), rules: leaders}
 	if followsSites(&replicas) {
 		ofReplicas.sites = from.Sites
 	}
@@ -240,15 +240,15 @@ func (d *declarations) addBroker(b config.Broker) {
 		}
 	}
 	// A drain also counts as changed if it can now move a different set of undeclared topics.
-	drains := value{own: on, context: d.movableTopics()}
+	drains := value{explicit: on, context: d.movableTopics()}
 	setIf(b.Drain, plans.FieldDrain, "", drains)
-	setIf(b.Undrain, plans.FieldDrain, "", value{own: off})
-	setIf(b.Dead, plans.FieldDead, "", value{own: on})
-	setIf(b.NoLeaders, plans.FieldLeaders, "", value{own: off})
-	setIf(b.Leads, plans.FieldLeaders, "", value{own: on})
+	setIf(b.Undrain, plans.FieldDrain, "", value{explicit: off})
+	setIf(b.Dead, plans.FieldDead, "", value{explicit: on})
+	setIf(b.NoLeaders, plans.FieldLeaders, "", value{explicit: off})
+	setIf(b.Leads, plans.FieldLeaders, "", value{explicit: on})
 	for _, dir := range b.LogDirs {
 		setIf(dir.Drain, plans.FieldDrain, dir.Path, drains)
-		setIf(dir.Dead, plans.FieldDead, dir.Path, value{own: on})
+		setIf(dir.Dead, plans.FieldDead, dir.Path, value{explicit: on})
 	}
 }
 
@@ -257,7 +257,7 @@ func (d *declarations) addLockoutConsent() {
 	addIf := func(allows bool, address plans.Address) {
 		if allows {
 			key := plans.Key{Address: address, Field: plans.FieldConsent, Item: "allow_cluster_lockout"}
-			d.values[key] = value{own: on}
+			d.values[key] = value{explicit: on}
 		}
 	}
 	for _, p := range d.Principals {
@@ -357,9 +357,9 @@ func (d *declarations) movableTopics() string {
 }
 
 // asJSON returns the value of a rule.
-func asJSON(rule any) plans.OwnValue {
+func asJSON(rule any) plans.ExplicitValue {
 	text, _ := json.Marshal(rule) // Encoding cannot fail for lists, maps, strings and finite numbers.
-	return plans.OwnValue(text)
+	return plans.ExplicitValue(text)
 }
 
 // value returns what is declared for a key. There are three kinds of result:
@@ -369,7 +369,7 @@ func asJSON(rule any) plans.OwnValue {
 //   - The zero value, if the configuration says nothing about the key.
 func (d *declarations) value(key plans.Key) value {
 	if !d.values[key].isDeclared() && d.removesIfUnset(key) {
-		return value{own: plans.Absent}
+		return value{explicit: plans.Absent}
 	}
 	if topic := topicOf(key); topic != "" {
 		return d.valueInTopic(topic, key)
@@ -388,7 +388,7 @@ func (d *declarations) valueInTopic(topic string, key plans.Key) value {
 	block := d.Topic(topic)
 	isManaged := block != nil && !topicconfig.IsForeignKey(key.Item, block.IgnoreConfig)
 	if isManaged {
-		return value{own: plans.Absent}
+		return value{explicit: plans.Absent}
 	}
 	return value{}
 }
@@ -399,7 +399,7 @@ func differs(key plans.Key, a, b *declarations) bool {
 }
 
 func valuesDiffer(key plans.Key, before, after value) bool {
-	return !key.Same(before.own, after.own) ||
+	return !key.Same(before.explicit, after.explicit) ||
 		before.context != after.context ||
 		regroupsRacks(before.sites, after.sites) ||
 		changesShares(before.brokers, after.brokers)

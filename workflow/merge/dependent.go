@@ -182,9 +182,9 @@ func (m *Merge) obstacleToRules(changes []*change, base, head *declarations) str
 		work := map[plans.Field]string{plans.FieldDrain: "drain", plans.FieldDead: "repair"}[open.Field]
 		switch id, _ := open.Address.Broker(); {
 		case work == "" || !m.hasReplicasOn(id):
-		case open.Cause == journal.CauseCancelled && base.value(open.Key).own == on:
+		case open.Cause == journal.CauseCancelled && base.value(open.Key).explicit == on:
 			return fmt.Sprintf("a %s of broker %d was cancelled", work, id)
-		case head.value(open.Key).own == on:
+		case head.value(open.Key).explicit == on:
 			return fmt.Sprintf("a %s of broker %d is unfinished", work, id)
 		}
 	}
@@ -223,7 +223,7 @@ func (m *Merge) deferDependentRules(pending []*change, base, head *declarations,
 // isCopyingRepair reports whether a change repairs a dead broker or disk, with copies that can start or are running.
 // A repair can stay pending without any, for example because of an offline partition.
 func (m *Merge) isCopyingRepair(c *change, head *declarations, makePlan Planner) bool {
-	if c.Field != plans.FieldDead || c.target.own != on {
+	if c.Field != plans.FieldDead || c.target.explicit != on {
 		return false
 	}
 	scope := plans.OnlyKeys([]plans.Key{c.Key})

@@ -45,7 +45,7 @@ func judge(changes []*change, head *declarations, live *state.Snapshot) {
 	for _, c := range changes {
 		if c.Field == plans.FieldExists {
 			c.judge(head, live)
-			created[c.Address] = c.verdict == writes && c.target.own == plans.Present
+			created[c.Address] = c.verdict == writes && c.target.explicit == plans.Present
 		}
 	}
 	for _, c := range changes {
@@ -123,13 +123,13 @@ func (c *change) judgeBalance(live *state.Snapshot) {
 // stopsDrain reports whether the change removes drain = true from a broker.
 func (c *change) stopsDrain() bool {
 	isBrokerDrain := c.Field == plans.FieldDrain && c.Item == "" // The drain of a log dir has its path in Item.
-	return isBrokerDrain && c.before.own == on && !c.target.isDeclared()
+	return isBrokerDrain && c.before.explicit == on && !c.target.isDeclared()
 }
 
 // endsDemotion reports whether the change removes leaders = false from a broker.
 func (c *change) endsDemotion() bool {
 	isBrokerLeaders := c.Field == plans.FieldLeaders && c.Address.IsBroker()
-	return isBrokerLeaders && c.before.own == off && !c.target.isDeclared()
+	return isBrokerLeaders && c.before.explicit == off && !c.target.isDeclared()
 }
 
 func (c *change) judgeTopic(head *declarations, live *state.Snapshot) {
@@ -139,14 +139,14 @@ func (c *change) judgeTopic(head *declarations, live *state.Snapshot) {
 	// A replication factor has one value per partition, and a placement rule has none.
 	hasSingleLiveValue := now.Value != ""
 	// Only a value that the cluster stores can conflict. The cluster does not store placement rules, for example.
-	setsStoredValue := c.CanConflict() && c.target.own != plans.Absent
+	setsStoredValue := c.CanConflict() && c.target.explicit != plans.Absent
 	switch {
 	case now.IsUnknown():
 		c.wait(now.WhyUnknown)
 	case c.deletesOtherTopic(t):
 		c.refuse("the topic was deleted and created again since the merge")
 	case hasSingleLiveValue:
-		c.compare(now.Value, c.target.own)
+		c.compare(now.Value, c.target.explicit)
 	case t == nil && setsStoredValue:
 		c.refuse("the topic does not exist")
 	case t == nil: // Without the topic, there is nothing to remove or to place.
@@ -162,7 +162,7 @@ func (c *change) judgeTopic(head *declarations, live *state.Snapshot) {
 
 // deletesTopic reports whether the change declares a topic absent.
 func (c *change) deletesTopic() bool {
-	return c.Field == plans.FieldExists && c.target.own == plans.Absent
+	return c.Field == plans.FieldExists && c.target.explicit == plans.Absent
 }
 
 // deletesOtherTopic reports whether the change would delete t, although it was merged for an earlier topic of
@@ -174,7 +174,7 @@ func (c *change) deletesOtherTopic(t *state.Topic) bool {
 
 // compare judges a change whose key has a single live value. The change is done if the cluster already has
 // the target, and is written if the cluster has an expected value. Otherwise it conflicts.
-func (c *change) compare(live, target plans.OwnValue) {
+func (c *change) compare(live, target plans.ExplicitValue) {
 	c.expectIfNew(live)
 	switch {
 	case c.Same(live, target):
@@ -182,7 +182,7 @@ func (c *change) compare(live, target plans.OwnValue) {
 	case !c.IsPending(): // The change is held, so it is reported but never written.
 		c.refuse(c.DescribeDifference(live, target))
 	case !c.expects(live):
-		words := c.ShowApart(append([]plans.OwnValue{live}, c.Expected...)...)
+		words := c.ShowApart(append([]plans.ExplicitValue{live}, c.Expected...)...)
 		found, expected := words[0], words[1:]
 		c.refuse(unexpectedConflict("it is "+found, expected))
 	case len(c.expiredRequests) > 0: // An earlier run has sent the target, too long ago to send it again.
@@ -206,7 +206,7 @@ func possiblyRevertedConflict(found string) string {
 
 // expectIfNew makes a change expect the current live values, if it expects no value yet. That is the
 // case for a key that was not declared before.
-func (c *change) expectIfNew(live ...plans.OwnValue) {
+func (c *change) expectIfNew(live ...plans.ExplicitValue) {
 	if len(c.Expected) == 0 && c.CanConflict() {
 		c.Expected = slices.Compact(slices.Sorted(slices.Values(live)))
 	}
@@ -228,7 +228,7 @@ const (
 // go into c.partitions. All others go into c.Closed, and no later run writes them for this change.
 // If no partition is due or conflicts, c keeps the verdict done. The argument block is the topic's declaration, or nil.
 func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
-	var factors []plans.OwnValue
+	var factors []plans.ExplicitValue
 	for i := range t.Partitions {
 		factors = append(factors, factorOf(&t.Partitions[i]))
 	}
@@ -267,7 +267,7 @@ func (c *change) judgePartition(
 		return partitionDone // A pin decides the number of replicas by itself.
 	}
 	factorAfterMove := factorOf(p) // If the partition is not moving, this is its current factor.
-	if factorAfterMove == c.target.own {
+	if factorAfterMove == c.target.explicit {
 		if p.InFlight() && !wasClosed {
 			return partitionDue // The move can still be cancelled, so the partition is not done yet.
 		}
@@ -299,7 +299,7 @@ func (c *change) factorConflict(t *state.Topic, idsByVerdict map[partitionVerdic
 		return strings.Join(messages, ". Also, ")
 	}
 	if ids := idsByVerdict[partitionDiffers]; len(ids) > 0 {
-		return describeFactors(t, ids) + ", declared " + c.Show(c.target.own)
+		return describeFactors(t, ids) + ", declared " + c.Show(c.target.explicit)
 	}
 	return ""
 }
@@ -333,7 +333,7 @@ func (c *change) judgeACL(head *declarations, live *state.Snapshot) {
 }
 
 // judgeRevocation judges the change of an ACL that is no longer declared. now is plans.Present or plans.Absent.
-func (c *change) judgeRevocation(now plans.OwnValue, head *declarations, live *state.Snapshot) {
+func (c *change) judgeRevocation(now plans.ExplicitValue, head *declarations, live *state.Snapshot) {
 	switch {
 	case now == plans.Absent && c.hasLeftImpliedACLs(live.Access):
 		c.verdict = writes

@@ -194,7 +194,7 @@ func TestTheValuesOfANewTopicExpectToBeAbsent(t *testing.T) {
 	d := decide(t, "", withSegment(2), &state.Snapshot{}, acceptAll)
 	got := d.Cursor.Open[0]
 	assert.Equal(t, segmentKey, got.Key)
-	assert.Equal(t, got.Expected, []plans.OwnValue{plans.Absent, `"2"`})
+	assert.Equal(t, got.Expected, []plans.ExplicitValue{plans.Absent, `"2"`})
 	got = d.Cursor.Open[2]
 	assert.Equal(t, plans.FieldLeaders, got.Field)
 	assert.Nil(t, got.Expected)
@@ -276,7 +276,7 @@ func TestAFactorIsJudgedPerPartition(t *testing.T) {
 			if test.head == "" {
 				test.head = withFactor(3)
 			}
-			test.key.Key, test.key.Since, test.key.Expected = factorKey, withFactor(2), []plans.OwnValue{"2"}
+			test.key.Key, test.key.Since, test.key.Expected = factorKey, withFactor(2), []plans.ExplicitValue{"2"}
 			d := decide(t, test.head, test.head, test.live, acceptAll, test.key)
 			got := outcome(d)
 			require.Equal(t, test.want, got)
@@ -289,7 +289,7 @@ func TestAFactorIsJudgedPerPartition(t *testing.T) {
 
 func TestANewFactorExpectsEachLiveOne(t *testing.T) {
 	d := decide(t, `topic "a" {}`, withFactor(3), clusterWithFactors(2, 1, 2), acceptAll)
-	require.Equal(t, []plans.OwnValue{"1", "2", "3"}, d.Cursor.Open[0].Expected)
+	require.Equal(t, []plans.ExplicitValue{"1", "2", "3"}, d.Cursor.Open[0].Expected)
 	d = decide(t, withFactor(3), withFactor(3), clusterWithFactors(4), acceptAll, d.Cursor.Open...)
 	assert.Regexp(t, `not 1 or 2 or 3 as expected\.$`, outcome(d))
 }
@@ -328,13 +328,13 @@ func TestAGrantExpectsNoACLEvenIfItHasToWait(t *testing.T) {
 		got := outcome(d)
 		require.Equal(t, `Pending: principal "User:app": Read on topic "a": the ACLs cannot be read.`, got,
 			"with %+v", access)
-		assert.Equal(t, []plans.OwnValue{plans.Absent}, d.Cursor.Open[0].Expected, "with %+v", access)
+		assert.Equal(t, []plans.ExplicitValue{plans.Absent}, d.Cursor.Open[0].Expected, "with %+v", access)
 	}
 }
 
 func TestAConflictOfAFactorAlsoNamesThePartitionsThatMayHaveBeenTakenBack(t *testing.T) {
 	longAgo := []journal.Sent{{Request: journal.MoveRequest(plans.Reassign, "a", 1), At: time.Time{}.Add(-time.Hour)}}
-	key := journal.OpenChange{Key: factorKey, Since: withFactor(2), Expected: []plans.OwnValue{"2"}, Sent: longAgo}
+	key := journal.OpenChange{Key: factorKey, Since: withFactor(2), Expected: []plans.ExplicitValue{"2"}, Sent: longAgo}
 	got := outcome(decide(t, withFactor(3), withFactor(3), clusterWithFactors(4, 2, 4), acceptAll, key))
 	const want = "partitions 0, 2 have 4 replicas, not 2 as expected. Also, partition 1 has 2 replicas, although a run"
 	assert.Contains(t, got, want)

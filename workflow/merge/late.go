@@ -50,7 +50,7 @@ func (m *Merge) mayHaveOldValue(open journal.OpenChange, liveACLs map[plans.Key]
 		isUnknown := m.Live.Access == nil || m.Live.Access.Unreadable != ""
 		return isUnknown || liveACLs[open.Key] != (open.Value == plans.Present)
 	}
-	c := change{OpenChange: open, target: value{own: open.Value}}
+	c := change{OpenChange: open, target: value{explicit: open.Value}}
 	if c.deletesOtherTopic(m.Live.Topic(topicOf(c.Key))) {
 		return false
 	}

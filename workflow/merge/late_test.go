@@ -34,7 +34,7 @@ func TestWhichWritesAJobWaitsFor(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			open := journal.OpenChange{
-				Key: segmentKey, Value: plans.SetTo("2"), Expected: []plans.OwnValue{plans.SetTo("1"), plans.SetTo("2")},
+				Key: segmentKey, Value: plans.SetTo("2"), Expected: []plans.ExplicitValue{plans.SetTo("1"), plans.SetTo("2")},
 				Sent: []journal.Sent{{At: time.Time{}.Add(-test.age), Outcome: test.outcome}},
 			}
 			cursor := journal.Cursor{Commit: withSegment(2), Open: []journal.OpenChange{open}}

@@ -24,11 +24,11 @@ var foreignPassword = plans.SetTo(state.ForeignPassword)
 // judgeForeignPassword sets the verdict of a login's change if it depends on a foreign password, which ballast can
 // neither write nor restore. It reports whether it has set one.
 func (c *change) judgeForeignPassword(live plans.Reading) bool {
-	wasNeverOurs := lists.All(c.Expected, func(v plans.OwnValue) bool { return v == foreignPassword || v == plans.Absent })
+	wasNeverOurs := lists.All(c.Expected, func(v plans.ExplicitValue) bool { return v == foreignPassword || v == plans.Absent })
 	switch {
 	case !c.target.isDeclared() && (live.Value == foreignPassword || (live.IsUnknown() && wasNeverOurs)):
 		c.verdict, c.leavesPassword = done, true // The live version decides, since a rotation can still be pending.
-	case c.target.own == foreignPassword && live.Value == plans.Absent:
+	case c.target.explicit == foreignPassword && live.Value == plans.Absent:
 		c.awaitsForeignPassword = true
 		c.wait("version 0 needs a password that another tool has set. Set one, or declare another password_version")
 	default:
@@ -46,7 +46,7 @@ func (c *change) undeclaredCredential(head *declarations, live *state.Snapshot) 
 	versions, _ := live.ValuesOf(login)
 	for _, mechanism := range slices.Sorted(maps.Keys(versions)) {
 		key, value := plans.ValueKey(login, mechanism), plans.SetTo(versions[mechanism])
-		if value != head.value(key).own {
+		if value != head.value(key).explicit {
 			return fmt.Sprintf("the user already has %s for %s", key.Show(value), mechanism)
 		}
 	}
@@ -121,13 +121,13 @@ func refuseRevivals(changes []*change, head *declarations, live *state.Snapshot)
 		}
 		for _, mechanism := range state.ScramCredentials.Keys {
 			key := plans.ValueKey(entityOf(c.Key), mechanism.Name)
-			before, expected := head.value(key).own, []plans.OwnValue{c.target.own}
+			before, expected := head.value(key).explicit, []plans.ExplicitValue{c.target.explicit}
 			if other := byKey[key]; other != nil {
-				before, expected = other.before.own, other.Expected
+				before, expected = other.before.explicit, other.Expected
 			}
 			now := key.Read(live)
-			isLowered := c.target.own.Int() > 0 && c.target.own.Int() < before.Int()
-			if (before == c.target.own || isLowered) && !now.IsUnknown() && !slices.Contains(expected, now.Value) {
+			isLowered := c.target.explicit.Int() > 0 && c.target.explicit.Int() < before.Int()
+			if (before == c.target.explicit || isLowered) && !now.IsUnknown() && !slices.Contains(expected, now.Value) {
 				c.refuse(fmt.Sprintf("its %s is %s, not %s as expected", key.Item, key.Show(now.Value), key.Show(before)))
 			}
 		}

@@ -168,7 +168,7 @@ func (s *Skipped) noteFixes(v *Version) {
 }
 
 // rulesForUndeclared describes the blocks that can apply to topics without a block.
-func rulesForUndeclared(d *config.Desired) plans.OwnValue {
+func rulesForUndeclared(d *config.Desired) plans.ExplicitValue {
 	patterns := lists.Filter(d.Patterns, func(p config.Pattern) bool { return p.Undeclared })
 	return asJSON([]any{patterns, d.Defaults, d.Unmanaged})
 }
@@ -307,8 +307,8 @@ func (s *Skipped) hadLiveValue(key plans.Key, live *state.Snapshot) bool {
 		if !st.before.isDeclared() && key.Field != plans.FieldACL {
 			continue
 		}
-		oldValue := cmp.Or(st.before.own, plans.Absent)
-		if slices.ContainsFunc(liveValues, func(v plans.OwnValue) bool { return key.Same(v, oldValue) }) {
+		oldValue := cmp.Or(st.before.explicit, plans.Absent)
+		if slices.ContainsFunc(liveValues, func(v plans.ExplicitValue) bool { return key.Same(v, oldValue) }) {
 			return true
 		}
 	}
@@ -352,7 +352,7 @@ func (s *Skipped) lastWithdrawnStep(key plans.Key) (step, bool) {
 // that back. The argument final is the key's value after all steps.
 func (st step) isWithdrawn(key plans.Key, final value) bool {
 	if st.isDeletion(key) {
-		return final.own != plans.Absent // The absent_topic block was removed, or replaced by a topic block.
+		return final.explicit != plans.Absent // The absent_topic block was removed, or replaced by a topic block.
 	}
 	removesAccess := key.Field == plans.FieldAbsent || (st.after.acl != nil && st.after.acl.Deny)
 	emptiesBroker := key.Field == plans.FieldDrain || key.Field == plans.FieldDead
@@ -361,7 +361,7 @@ func (st step) isWithdrawn(key plans.Key, final value) bool {
 
 // isDeletion reports whether the step declares that the topic of a key must not exist.
 func (st step) isDeletion(key plans.Key) bool {
-	return key.Field == plans.FieldExists && st.after.own == plans.Absent
+	return key.Field == plans.FieldExists && st.after.explicit == plans.Absent
 }
 
 // judged returns the step as a change with a verdict, as if a job were to apply this step alone.
@@ -373,7 +373,7 @@ func (st step) judged(key plans.Key, declared *declarations, live *state.Snapsho
 
 // liveValues returns the values in the cluster that applying the step would overwrite. Most keys have one. A
 // replication factor has several if the partitions differ, and a placement rule has none.
-func (st step) liveValues(key plans.Key, declared *declarations, live *state.Snapshot) []plans.OwnValue {
+func (st step) liveValues(key plans.Key, declared *declarations, live *state.Snapshot) []plans.ExplicitValue {
 	// Expected lists the values that a change may overwrite. It starts empty here, so judge sets it to the live values.
 	return st.judged(key, declared, live).Expected
 }
@@ -398,7 +398,7 @@ func (st step) isOutstanding(
 // dir get the same test.
 func (st step) isBrokerFlagOutstanding(id state.BrokerID, live *state.Snapshot) bool {
 	isOnBroker := func(t state.Topic) bool { return t.HasReplicasOn(id) }
-	return st.after.own == on && slices.ContainsFunc(live.Topics, isOnBroker)
+	return st.after.explicit == on && slices.ContainsFunc(live.Topics, isOnBroker)
 }
 
 // keepsAccess reports whether the principal of a key can have ALLOW rules, quotas or a login that are not
@@ -471,8 +471,8 @@ func (m *Merge) isRemovalOutstanding(c *change, head *declarations) bool {
 	switch {
 	case c.Field == plans.FieldAbsent:
 		return keepsAccess(c.Key, head, nil, m.Live)
-	case c.Field == plans.FieldExists && c.before.own == plans.Absent:
-		deleteTopic := step{after: value{own: plans.Absent}}
+	case c.Field == plans.FieldExists && c.before.explicit == plans.Absent:
+		deleteTopic := step{after: value{explicit: plans.Absent}}
 		return deleteTopic.isOutstanding(c.Key, head, nil, m.Live)
 	}
 	return false

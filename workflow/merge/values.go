@@ -19,16 +19,16 @@ import (
 func (d *declarations) addValues() {
 	for _, b := range d.Values {
 		for name, text := range b.Values {
-			d.values[plans.ValueKey(b.Entity, name)] = value{own: plans.SetTo(text)}
+			d.values[plans.ValueKey(b.Entity, name)] = value{explicit: plans.SetTo(text)}
 		}
 		if b.AllowDataLoss.IsGiven() {
 			d.values[consentKey(plans.EntityAddress(b.Entity))] = consentValue(b.AllowDataLoss)
 		}
 	}
 	for _, absent := range d.AbsentPrincipals {
-		d.values[plans.AbsentKey(absent.Name)] = value{own: on}
+		d.values[plans.AbsentKey(absent.Name)] = value{explicit: on}
 		if absent.DeletePassword {
-			d.values[plans.DeletePasswordKey(absent.Name)] = value{own: on}
+			d.values[plans.DeletePasswordKey(absent.Name)] = value{explicit: on}
 		}
 	}
 }
@@ -96,7 +96,7 @@ func (c *change) judgeValue(live *state.Snapshot) {
 		c.verdict = done
 		return
 	}
-	target := cmp.Or(c.target.own, plans.Absent) // The value of a removed block must become absent.
+	target := cmp.Or(c.target.explicit, plans.Absent) // The value of a removed block must become absent.
 	inCluster := c.Read(live)
 	lowered := loweredMinISR(c.Key, live)
 	switch {

@@ -193,7 +193,7 @@ func TestADefaultThatDeletesRecordsWaitsForConsent(t *testing.T) {
 }
 
 func TestAValueThatThisVersionDoesNotKnowIsNotWritten(t *testing.T) {
-	unknown := journal.OpenChange{Key: plans.ValueKey(appQuota, "future_rate"), Expected: []plans.OwnValue{`"1"`}}
+	unknown := journal.OpenChange{Key: plans.ValueKey(appQuota, "future_rate"), Expected: []plans.ExplicitValue{`"1"`}}
 	live := clusterWithValues(appQuota, map[string]string{"future_rate": "1"})
 	assert.Nil(t, decide(t, "", "", live, acceptAll, unknown).Cursor.Open)
 }

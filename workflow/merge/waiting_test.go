@@ -278,7 +278,7 @@ func TestWithoutAnOldValueOnlyWhatCanBeOverwrittenConflicts(t *testing.T) {
 }
 
 func TestAnAppliedChangeClosesAlthoughItsTopicHasErrorsNow(t *testing.T) {
-	pending := journal.OpenChange{Key: segmentKey, Since: withSegment(1), Expected: []plans.OwnValue{`"1"`}}
+	pending := journal.OpenChange{Key: segmentKey, Since: withSegment(1), Expected: []plans.ExplicitValue{`"1"`}}
 	for live, want := range map[string]int{"1": 1, "2": 0} {
 		t.Run(live, func(t *testing.T) {
 			assert.Len(t, decide(t, withSegment(2), brokenTopic, cluster(live), acceptAll, pending).Cursor.Open, want,
@@ -288,7 +288,7 @@ func TestAnAppliedChangeClosesAlthoughItsTopicHasErrorsNow(t *testing.T) {
 }
 
 func TestAChangeThatWaitsForAFixIsNoConflictYet(t *testing.T) {
-	pending := journal.OpenChange{Key: factorKey, Since: withFactor(2), Expected: []plans.OwnValue{"2"}}
+	pending := journal.OpenChange{Key: factorKey, Since: withFactor(2), Expected: []plans.ExplicitValue{"2"}}
 	conflictsAt := func(head string) Notes {
 		return decide(t, withFactor(3), head, clusterWithFactors(2, 4), acceptAll, pending).Notes.With(Conflict)
 	}

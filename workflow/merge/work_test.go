@@ -105,7 +105,7 @@ func TestARevocationAlsoExpectsItsACLToBeGone(t *testing.T) {
 	var open []journal.OpenChange
 	for _, base := range []string{allows("Read"), ""} {
 		open = decide(t, base, "", clusterAllowing(t, "Read"), acceptAll, open...).Cursor.Open
-		assert.Equal(t, []plans.OwnValue{plans.Present, plans.Absent}, open[0].Expected)
+		assert.Equal(t, []plans.ExplicitValue{plans.Present, plans.Absent}, open[0].Expected)
 	}
 }
 
@@ -141,7 +141,7 @@ func TestAMoveThatDoesNotReachTheFactorLeavesItsPartitionPending(t *testing.T) {
 		Steps: []plans.Step{{Kind: plans.Reassign, Topic: "a", Moves: moves}},
 		Unmet: []plans.Unmet{{Key: factorKey, State: plans.Waiting, Reason: "broker 1 is down"}},
 	}
-	c := &change{OpenChange: journal.OpenChange{Key: factorKey}, target: value{own: "2"}}
+	c := &change{OpenChange: journal.OpenChange{Key: factorKey}, target: value{explicit: "2"}}
 	c.start(workOf(p), nil)
 	require.Len(t, c.Awaits, 1)
 	assert.Equal(t, int32(1), c.Awaits[0].Partition, "want only the move of partition 1")

@@ -56,8 +56,8 @@ func earlierRates(s *session.Session, spec *step.Spec) map[temporary.Key]int64 {
 		}
 		value := record.Uncapped()
 		// A run does not record every adjustment of a rate. So prefer the broker's value, if ballast has written it.
-		if b := spec.Initial.Broker(id); b != nil && record.IsOurs(key.OwnValue(b.Config)) {
-			value = key.OwnValue(b.Config)
+		if b := spec.Initial.Broker(id); b != nil && record.IsOurs(key.Override(b.Config)) {
+			value = key.Override(b.Config)
 		}
 		if value != nil {
 			rates[key] = int64(topicconfig.IntValue(*value))
@@ -73,7 +73,7 @@ func initialOverride(spec *step.Spec, key temporary.Key) (rate int64, known bool
 		return rate, false
 	}
 	id, _ := key.Broker()
-	return rate, key.OwnValue(spec.Initial.Broker(id).Config) != nil
+	return rate, key.Override(spec.Initial.Broker(id).Config) != nil
 }
 
 // wasThrottled reports whether an earlier run has put a move into the list of throttled followers, even if somebody has

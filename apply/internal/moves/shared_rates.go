@@ -63,8 +63,8 @@ func foreignLists(spec *step.Spec, temp *settings.Settings) map[string]state.Thr
 	for _, t := range spec.Initial.Topics {
 		leaders, followers := listKeys(t.Name)
 		entries := state.ThrottledReplicas{
-			Leaders:   foreignEntries(temp, leaders, leaders.OwnValue(t.Config)),
-			Followers: foreignEntries(temp, followers, followers.OwnValue(t.Config)),
+			Leaders:   foreignEntries(temp, leaders, leaders.Override(t.Config)),
+			Followers: foreignEntries(temp, followers, followers.Override(t.Config)),
 		}
 		if !entries.IsEmpty() {
 			listed[t.Name] = entries
@@ -170,7 +170,7 @@ func (sr *sharedRates) noteRate(key temporary.Key, shown temporary.Observed) {
 		if _, wasRead := sr.rates[key]; wasRead || b == nil {
 			return
 		}
-		shown = temporary.Observed{Own: key.OwnValue(b.Config), Effective: b.Config[key.Name]}
+		shown = temporary.Observed{Own: key.Override(b.Config), Effective: b.Config[key.Name]}
 	}
 	value := shown.Effective.Value
 	if shown.Own != nil {

@@ -145,7 +145,7 @@ func (r Reading) add(from state.BrokerID, key temporary.Key, configs map[string]
 	if err != nil && !deleted {
 		return r
 	}
-	seen := temporary.Observed{Known: true, Deleted: deleted, Own: key.OwnValue(configs), Effective: configs[key.Name]}
+	seen := temporary.Observed{Known: true, Deleted: deleted, Own: key.Override(configs), Effective: configs[key.Name]}
 	switch {
 	case len(r.Brokers) == 0: // This is the first response.
 		r.Observed = seen

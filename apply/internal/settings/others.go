@@ -41,7 +41,7 @@ func (s *Settings) FindCeilings() (found Ceilings) {
 			noticed = session.Latest(noticed, record.Lowered.At)
 		}
 		if id, isRate := record.Broker(); isRate && s.spec.Initial.Broker(id) != nil {
-			record, _ = s.afterLowering(record, record.OwnValue(s.spec.Initial.Broker(id).Config), temporary.Attempt{})
+			record, _ = s.afterLowering(record, record.Override(s.spec.Initial.Broker(id).Config), temporary.Attempt{})
 		}
 		if _, exists := record.Ceiling(); exists {
 			found.records = append(found.records, record)
@@ -108,7 +108,7 @@ func (s *Settings) mayStillHaveCeiling(record temporary.Setting) bool {
 	if b == nil || b.Config == nil {
 		return true
 	}
-	shown := record.OwnValue(b.Config)
+	shown := record.Override(b.Config)
 	return record.IsOurs(shown) || state.SameOverride(shown, record.Prior)
 }
 

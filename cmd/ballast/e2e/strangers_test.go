@@ -102,7 +102,7 @@ func TestAnImportSkipsWhatIsLeftToAnotherTool(t *testing.T) {
 
 func TestTheAdviceAcceptsSomethingOnlyOnItsCluster(t *testing.T) {
 	b := importTeams(t, together(
-		addingACLs(readACL("User:eve", "pay.events")), ownValue(brokerRetention, anHour, 2),
+		addingACLs(readACL("User:eve", "pay.events")), override(brokerRetention, anHour, 2),
 		func(s *state.Snapshot) { limitProducers(s, "User:pay") },
 	))
 	b.write("other.hcl", `cluster "prod" { cluster_id = "other" }`)

@@ -56,7 +56,7 @@ func onBrokers(source state.ConfigSource, key, value string, ids ...state.Broker
 	}
 }
 
-func ownValue(key, value string, ids ...state.BrokerID) func(*state.Snapshot) {
+func override(key, value string, ids ...state.BrokerID) func(*state.Snapshot) {
 	return onBrokers(state.SourceBroker, key, value, ids...)
 }
 
@@ -114,15 +114,15 @@ func TestWhichChangesByHandAreDifferences(t *testing.T) {
 		says string
 	}{
 		"a retention on one broker": {
-			ownValue(brokerRetention, anHour, 2), exitChanges,
+			override(brokerRetention, anHour, 2), exitChanges,
 			`inherited there by topics "pay.events", "shop.events". It is 1 hour on broker 2; 7 days on brokers 1, 3`,
 		},
-		"a retention on all brokers": {ownValue(brokerRetention, anHour, 1, 2, 3), exitDone, "brokers 1, 2, 3 have their own"},
+		"a retention on all brokers": {override(brokerRetention, anHour, 1, 2, 3), exitDone, "brokers 1, 2, 3 have their own"},
 		"a retention that another broker has in its file": {
-			together(ownValue(brokerRetention, anHour, 1, 2), onBrokers(state.SourceStatic, "log.retention.hours", "1", 3)),
+			together(override(brokerRetention, anHour, 1, 2), onBrokers(state.SourceStatic, "log.retention.hours", "1", 3)),
 			exitDone, "1 value is not declared",
 		},
-		"a key that no topic inherits": {ownValue("num.io.threads", "9", 2), exitDone, "its own num.io.threads (9)"},
+		"a key that no topic inherits": {override("num.io.threads", "9", 2), exitDone, "its own num.io.threads (9)"},
 		"a default that the block omits": {
 			onBrokers(state.SourceCluster, "max.connections", "500", 1), exitDone, "max.connections is 500",
 		},
@@ -185,24 +185,24 @@ func TestNoAdviceRevokesAnACLThatItDoesNotName(t *testing.T) {
 	assert.Contains(t, strings.Join(undo.command, " "), "--remove --topic * --resource-pattern-type literal")
 }
 
-func TestABrokersOwnValueIsRemovedOnlyWithoutALoss(t *testing.T) {
+func TestABrokersOverrideIsRemovedOnlyWithoutALoss(t *testing.T) {
 	const aDay = "86400000"
 	for name, c := range map[string]struct {
 		edit func(*state.Snapshot)
 		loss string
 	}{
-		"a shorter retention": {edit: ownValue(brokerRetention, aDay, 2)},
-		"a longer retention":  {ownValue(brokerRetention, "-1", 2), "older than 7 days"},
+		"a shorter retention": {edit: override(brokerRetention, aDay, 2)},
+		"a longer retention":  {override(brokerRetention, "-1", 2), "older than 7 days"},
 		"a shorter one in its file": {
-			together(ownValue(brokerRetention, aDay, 2), onBrokers(state.SourceStatic, "log.retention.hours", "2", 2)),
+			together(override(brokerRetention, aDay, 2), onBrokers(state.SourceStatic, "log.retention.hours", "2", 2)),
 			"older than 2 hours",
 		},
 		"a shorter default of the cluster": {
-			together(ownValue(brokerRetention, aDay, 2), onBrokers(state.SourceCluster, brokerRetention, anHour, 1)),
+			together(override(brokerRetention, aDay, 2), onBrokers(state.SourceCluster, brokerRetention, anHour, 1)),
 			"older than 1 hour",
 		},
 		"two values that protect each other": {
-			together(ownValue(brokerRetention, "-1", 2), ownValue("log.cleanup.policy", "compact", 2)), "older than 7 days",
+			together(override(brokerRetention, "-1", 2), override("log.cleanup.policy", "compact", 2)), "older than 7 days",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -213,7 +213,7 @@ func TestABrokersOwnValueIsRemovedOnlyWithoutALoss(t *testing.T) {
 }
 
 func TestTheConfigOnItsTopicsMakesABrokersValueRemovable(t *testing.T) {
-	b := importTeams(t, ownValue(brokerRetention, "-1", 2))
+	b := importTeams(t, override(brokerRetention, "-1", 2))
 	b.ballast(exitChanges, `"retention.ms" = "-1"`, "drift")
 	b.write("keep.hcl", "defaults \"all\" {\ntopics = [\"*\"]\nconfig = { \"retention.ms\" = \"-1\" }\n}\n")
 	b.ballast(exitDone, "2 configs changed", "apply", "-auto-approve")
@@ -222,7 +222,7 @@ func TestTheConfigOnItsTopicsMakesABrokersValueRemovable(t *testing.T) {
 
 func TestTheAdvisedRetentionIsTheLongestOfAnyBroker(t *testing.T) {
 	inFile := onBrokers(state.SourceStatic, "log.retention.hours", "2", 2)
-	b := importTeams(t, together(ownValue(brokerRetention, "86400000", 2), inFile))
+	b := importTeams(t, together(override(brokerRetention, "86400000", 2), inFile))
 	b.ballast(exitChanges, `"retention.ms" = "604800000"`, "drift")
 }
 
@@ -232,7 +232,7 @@ func TestTheLongestRetentionOfAnyBrokerNeedsNoConsent(t *testing.T) {
 		"in broker_defaults": "broker_defaults {\nconfig = { \"min.insync.replicas\" = 1, \"log.retention.ms\" = %q }\n}\n",
 	} {
 		t.Run(where, func(t *testing.T) {
-			b := importTeams(t, ownValue(brokerRetention, thirtyDays, 2))
+			b := importTeams(t, override(brokerRetention, thirtyDays, 2))
 			declare := func(value string) { b.write("broker-defaults.hcl", fmt.Sprintf(hcl, value)) }
 			declare("29d")
 			b.ballast(exitError, "allow_data_loss", "apply", "-auto-approve")
@@ -254,17 +254,17 @@ func TestAValueOfMostBrokersIsGivenToTheRest(t *testing.T) {
 		removals int
 		says     string
 	}{
-		"a higher size":       {edit: ownValue(size, "9000000", 1, 2), says: `"message.max.bytes" = "9000000"`},
-		"a longer retention":  {edit: ownValue(brokerRetention, thirtyDays, 1, 2), says: "To give it to all brokers"},
-		"another policy":      {edit: ownValue("log.cleanup.policy", "compact", 1, 2), says: "That can delete records"},
-		"a lower size":        {ownValue(size, "1000", 1, 2), 2, "brokers 1, 2 have their own"},
-		"a shorter retention": {ownValue(brokerRetention, anHour, 1, 2), 2, "1 difference"},
+		"a higher size":       {edit: override(size, "9000000", 1, 2), says: `"message.max.bytes" = "9000000"`},
+		"a longer retention":  {edit: override(brokerRetention, thirtyDays, 1, 2), says: "To give it to all brokers"},
+		"another policy":      {edit: override("log.cleanup.policy", "compact", 1, 2), says: "That can delete records"},
+		"a lower size":        {override(size, "1000", 1, 2), 2, "brokers 1, 2 have their own"},
+		"a shorter retention": {override(brokerRetention, anHour, 1, 2), 2, "1 difference"},
 		"a size in the middle": {
-			edit: together(ownValue(size, "9000000", 1, 2), ownValue(size, "20000000", 3)), removals: 1, says: "To give it",
+			edit: together(override(size, "9000000", 1, 2), override(size, "20000000", 3)), removals: 1, says: "To give it",
 		},
-		"a shorter local retention": {ownValue("log.local.retention.ms", "1000", 1, 2), 2, ""},
-		"a minority":                {ownValue(size, "9000000", 1), 1, "broker 1 has its own"},
-		"a contradiction":           {ownValue(state.MinISRConfig, "2", 1, 2), 2, "but your files say 1"},
+		"a shorter local retention": {override("log.local.retention.ms", "1000", 1, 2), 2, ""},
+		"a minority":                {override(size, "9000000", 1), 1, "broker 1 has its own"},
+		"a contradiction":           {override(state.MinISRConfig, "2", 1, 2), 2, "but your files say 1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := importTeams(t, c.edit)
@@ -277,12 +277,12 @@ func TestAValueOfMostBrokersIsGivenToTheRest(t *testing.T) {
 }
 
 func TestALowLimitOfAllBrokersCanBeUndone(t *testing.T) {
-	b := importTeams(t, ownValue("message.max.bytes", "1000", 1, 2, 3))
+	b := importTeams(t, override("message.max.bytes", "1000", 1, 2, 3))
 	assert.Equal(t, 3, strings.Count(b.ballast(exitDone, "", "drift", "-full"), "--delete-config"))
 }
 
 func TestTheJSONNamesAllBrokersThatShareAValue(t *testing.T) {
-	b := importTeams(t, ownValue(brokerRetention, anHour, 1, 3))
+	b := importTeams(t, override(brokerRetention, anHour, 1, 3))
 	out := b.ballast(exitChanges, "", "drift", "-json")
 	assert.Contains(t, strings.Join(strings.Fields(out), ""), `"brokers":[1,3]`)
 }
@@ -292,10 +292,10 @@ func TestABrokersValueGetsNoAdviceThatCanDoHarm(t *testing.T) {
 		return func(s *state.Snapshot) { given.Down(s, ids...) }
 	}
 	for says, edit := range map[string]func(*state.Snapshot){
-		"Any common value":   ownValue("log.cleanup.policy", "compact", 2),
-		"may keep even more": together(ownValue(brokerRetention, "2592000000", 2), down(3)),
+		"Any common value":   override("log.cleanup.policy", "compact", 2),
+		"may keep even more": together(override(brokerRetention, "2592000000", 2), down(3)),
 		"Leave it until more": together(
-			onBrokers(state.SourceCluster, state.MinISRConfig, "2", 2, 3), ownValue(state.MinISRConfig, "1", 1), down(2, 3)),
+			onBrokers(state.SourceCluster, state.MinISRConfig, "2", 2, 3), override(state.MinISRConfig, "1", 1), down(2, 3)),
 	} {
 		t.Run(says, func(t *testing.T) {
 			_, out, _ := ballast("drift", "-full", importTeams(t, edit).dir)
@@ -307,7 +307,7 @@ func TestABrokersValueGetsNoAdviceThatCanDoHarm(t *testing.T) {
 }
 
 func TestAReportOnATeamHasWhatAffectsThatTeam(t *testing.T) {
-	b := importTeams(t, together(ownValue(brokerRetention, anHour, 2), func(s *state.Snapshot) {
+	b := importTeams(t, together(override(brokerRetention, anHour, 2), func(s *state.Snapshot) {
 		limitProducers(s, "User:pay")
 		s.Access.ACLs = append(s.Access.ACLs, denied(readACL(state.AnyUser, "pay.events")))
 	}))
@@ -316,7 +316,7 @@ func TestAReportOnATeamHasWhatAffectsThatTeam(t *testing.T) {
 }
 
 func TestAcceptedValuesStayListed(t *testing.T) {
-	b := importTeams(t, together(ownValue(brokerRetention, anHour, 2), func(s *state.Snapshot) {
+	b := importTeams(t, together(override(brokerRetention, anHour, 2), func(s *state.Snapshot) {
 		limitProducers(s, "User:pay")
 	}))
 	b.write("main.hcl", "ignore_warning \"default_hidden\" {}\nignore_warning \"quota_undeclared\" {}\n")
@@ -371,7 +371,7 @@ func TestRetentionOnAnInternalTopicGetsAWarning(t *testing.T) {
 }
 
 func TestReportsDoNotDependOnTheBrokerThatResponds(t *testing.T) {
-	b := importTeams(t, together(ownValue(state.MinISRConfig, "3", 3), ownValue(state.UncleanElection, "true", 2)))
+	b := importTeams(t, together(override(state.MinISRConfig, "3", 3), override(state.UncleanElection, "true", 2)))
 	for range 6 {
 		b.ballast(exitChanges, "", "check", "-without-broker", "1")
 		b.ballast(exitDone, "1 on brokers 1, 2; 3 on broker 3", "topics", "-traffic", "none", "-topic", "pay.events")
@@ -381,7 +381,7 @@ func TestReportsDoNotDependOnTheBrokerThatResponds(t *testing.T) {
 
 // Broker 3 already refuses writes to the partition, but its leader does not.
 func TestAHigherDefaultMinISRWaitsAlthoughOneBrokerHasIt(t *testing.T) {
-	b := importTeams(t, together(ownValue(state.MinISRConfig, "3", 3), func(s *state.Snapshot) { given.Down(s, 2) }))
+	b := importTeams(t, together(override(state.MinISRConfig, "3", 3), func(s *state.Snapshot) { given.Down(s, 2) }))
 	b.write("broker-defaults.hcl", `broker_defaults { config = { "min.insync.replicas" = 3 } }`)
 	b.write("cluster.hcl", regexp.MustCompile(`(?s)apply \{.*`).ReplaceAllString(b.read("cluster.hcl"),
 		`apply { gate_timeout = "1s" }`))
@@ -392,7 +392,7 @@ func TestAHigherDefaultMinISRWaitsAlthoughOneBrokerHasIt(t *testing.T) {
 }
 
 func TestATopicsHigherMinISRWaitsAlthoughOneBrokerHasIt(t *testing.T) {
-	b := importTeams(t, together(ownValue(state.MinISRConfig, "3", 3), func(s *state.Snapshot) { given.Down(s, 2) }))
+	b := importTeams(t, together(override(state.MinISRConfig, "3", 3), func(s *state.Snapshot) { given.Down(s, 2) }))
 	b.write("higher.hcl", blockWith(`defaults "all"`, `topics = ["*"]`, "min_insync_replicas = 3"))
 	b.write("cluster.hcl", regexp.MustCompile(`(?s)apply \{.*`).ReplaceAllString(b.read("cluster.hcl"),
 		`apply { gate_timeout = "1s" }`))

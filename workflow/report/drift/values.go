@@ -27,7 +27,7 @@ var brokerDefaults = state.Entity{Block: state.BrokerDefaults.Block}
 // them or something that they affect. Call it before AddOpenChanges.
 func (r *Report) AddUndeclaredValues(d *config.Desired, s *state.Snapshot, targets []string) {
 	isTargeted := matcherOf(d, targets)
-	r.addOwnValues(d, s, isTargeted)
+	r.addBrokerOverrides(d, s, isTargeted)
 	r.addUnmanagedDefaults(d, s, isTargeted)
 	r.addUndeclaredQuotas(d, s, isTargeted)
 	r.addUndeclaredLogins(d, s, isTargeted)
@@ -63,9 +63,9 @@ func (r *Report) canList(s *state.Snapshot, kind *state.ValueKind) bool {
 	return false
 }
 
-// addOwnValues adds the dynamic configs of single brokers. A value that all brokers share is no difference unless it
-// contradicts broker_defaults, because operators such as Strimzi configure clusters in that way.
-func (r *Report) addOwnValues(d *config.Desired, s *state.Snapshot, isTargeted func(plans.Address) bool) {
+// addBrokerOverrides adds the dynamic configs of single brokers. A value that all brokers share is no difference unless
+// it contradicts broker_defaults, because operators such as Strimzi configure clusters in that way.
+func (r *Report) addBrokerOverrides(d *config.Desired, s *state.Snapshot, isTargeted func(plans.Address) bool) {
 	if d.Cluster.Hosted || r.isUnread(state.PartBrokerConfig) {
 		r.NotChecked, r.mayHideValues = append(r.NotChecked, "values of single brokers"), true
 	}
@@ -74,14 +74,14 @@ func (r *Report) addOwnValues(d *config.Desired, s *state.Snapshot, isTargeted f
 	isTopicTargeted := func(name string) bool { return isTargeted(plans.TopicAddress(name)) }
 	isBrokerTargeted := func(id state.BrokerID) bool { return isTargeted(plans.BrokerAddress(id)) }
 	for _, key := range state.BrokerDefaults.Keys {
-		own := findings.OwnValues(d, s, &key)
+		own := findings.BrokerOverrides(d, s, &key)
 		if len(own) == 0 {
 			continue
 		}
 		sides, inheriting := findings.Disagreement(s, &key), inheritingTopics(d, s, key.Topic)
-		sidesText, lossOn := plans.DescribeDisagreement(key.Topic, sides), plans.LossesWithoutOwnValue(s, key.Topic)
-		for _, alike := range lists.GroupBy(own, func(v findings.OwnValue) string { return v.Value }) {
-			v, ids := alike[0], lists.Map(alike, func(v findings.OwnValue) state.BrokerID { return v.Broker.ID })
+		sidesText, lossOn := plans.DescribeDisagreement(key.Topic, sides), plans.LossesWithoutOverride(s, key.Topic)
+		for _, alike := range lists.GroupBy(own, func(v findings.BrokerOverride) string { return v.Value }) {
+			v, ids := alike[0], lists.Map(alike, func(v findings.BrokerOverride) state.BrokerID { return v.Broker.ID })
 			topics := union(lists.Map(ids, inheriting.Get))
 			isSelected := slices.ContainsFunc(ids, isBrokerTargeted) || isTargeted(plans.EntityAddress(brokerDefaults))
 			if !isSelected && !slices.ContainsFunc(topics, isTopicTargeted) {
@@ -120,9 +120,9 @@ func union(sorted [][]string) []string {
 // mayBeIntended reports whether more than half of the brokers may share a value that is worth keeping. The others are
 // then probably new. A value is not worth keeping if it contradicts the files, if it is a low limit, or if its
 // removal changes nothing. The argument sides comes from findings.Disagreement.
-func mayBeIntended(s *state.Snapshot, alike []findings.OwnValue, sides []state.BrokerValue) bool {
+func mayBeIntended(s *state.Snapshot, alike []findings.BrokerOverride, sides []state.BrokerValue) bool {
 	v := alike[0]
-	isRedundant := lists.All(alike, func(v findings.OwnValue) bool {
+	isRedundant := lists.All(alike, func(v findings.BrokerOverride) bool {
 		fallback, isKnown := s.Fallback(v.Broker, v.Key.Name)
 		return isKnown && fallback == v.Value
 	})
@@ -132,7 +132,7 @@ func mayBeIntended(s *state.Snapshot, alike []findings.OwnValue, sides []state.B
 
 // isLowLimit reports whether a value is a retention or a message size below what would apply without it. A retention
 // also counts if another broker keeps more. A size does not, because its removal could lower it even further.
-func isLowLimit(s *state.Snapshot, v findings.OwnValue, sides []state.BrokerValue) bool {
+func isLowLimit(s *state.Snapshot, v findings.BrokerOverride, sides []state.BrokerValue) bool {
 	isRetention := deletesBeyondLimit(v.Key) || strings.HasPrefix(v.Key.Name, "log.local.retention.")
 	if !isRetention && v.Key.Name != "message.max.bytes" {
 		return false
@@ -157,7 +157,7 @@ func countUnreadBrokers(s *state.Snapshot) int {
 
 // giveToAll returns the remedy that makes a value of most brokers the cluster's default, so that later brokers get it
 // too. It returns none if the files already have that default, or cannot have it.
-func giveToAll(d *config.Desired, s *state.Snapshot, alike []findings.OwnValue) []diag.Remedy {
+func giveToAll(d *config.Desired, s *state.Snapshot, alike []findings.BrokerOverride) []diag.Remedy {
 	v, block := alike[0], d.ValueBlock(brokerDefaults)
 	switch {
 	case 2*len(alike) <= len(s.Brokers):
@@ -178,9 +178,9 @@ func giveToAll(d *config.Desired, s *state.Snapshot, alike []findings.OwnValue) 
 }
 
 // removals returns the remedies that remove a value from the brokers that share it. If that can delete records on any
-// of them, it names the loss, and no remedy has a command. The function lossOn comes from plans.LossesWithoutOwnValue.
+// of them, it names the loss, and no remedy has a command. The function lossOn comes from plans.LossesWithoutOverride.
 func removals(
-	d *config.Desired, s *state.Snapshot, alike []findings.OwnValue, lossOn func(*state.Broker) plans.InheritedLoss,
+	d *config.Desired, s *state.Snapshot, alike []findings.BrokerOverride, lossOn func(*state.Broker) plans.InheritedLoss,
 ) (remedies []diag.Remedy, loss string) {
 	var lost plans.InheritedLoss
 	for _, v := range alike {

@@ -13,7 +13,7 @@ func TestDifferentValuesNeverLookTheSame(t *testing.T) {
 	maxBytes := TopicKey("a", FieldConsent, "max_bytes")
 	for _, test := range []struct {
 		key            Key
-		live, declared OwnValue
+		live, declared ExplicitValue
 		want           string
 	}{
 		{key: size, live: SetTo("1000000"), declared: SetTo("2000000"), want: "it is 1.0 MB, declared 2.0 MB"},
@@ -55,7 +55,7 @@ func TestAKeyReadsOnlyWhatIsSetAtItsAddress(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		key       Key
-		want      OwnValue
+		want      ExplicitValue
 		isUnknown bool
 	}{
 		"an override":                 {key: ConfigKey("a", "segment.ms"), want: SetTo("1")},
@@ -74,7 +74,7 @@ func TestAKeyReadsOnlyWhatIsSetAtItsAddress(t *testing.T) {
 	}
 }
 
-func TestAnInheritedValueIsNotAnOwnValue(t *testing.T) {
+func TestAnInheritedValueIsNotAnExplicitValue(t *testing.T) {
 	for want, change := range map[string]ConfigChange{
 		"it is unset, declared 1 second": {BeforeSource: state.SourceDefault, AfterSource: state.SourceTopic},
 		"it is 1 second, declared unset": {BeforeSource: state.SourceTopic, AfterSource: state.SourceDefault},
@@ -84,7 +84,7 @@ func TestAnInheritedValueIsNotAnOwnValue(t *testing.T) {
 			c := Change{Topic: "a", Action: Update, Config: []ConfigChange{change}}
 			var got []string
 			for e := range c.Edits() {
-				got = append(got, e.DescribeDifference(e.Own()))
+				got = append(got, e.DescribeDifference(e.Explicit()))
 			}
 			assert.Equal(t, []string{want}, got)
 		})

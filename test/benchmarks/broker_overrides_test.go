@@ -13,10 +13,10 @@ import (
 	"ballast/state"
 )
 
-// BenchmarkOwnValues measures drift and plan for 4,000 topics, on 30 brokers that all have different values of their
+// BenchmarkBrokerOverrides measures drift and plan for 4,000 topics, on 30 brokers that all have different values of their
 // own. It fails if these values cost too much. The baseline is the same cluster without them. If BALLAST_BASELINE names
 // another build of ballast, the baseline is that build on the cluster with the values.
-func BenchmarkOwnValues(b *testing.B) {
+func BenchmarkBrokerOverrides(b *testing.B) {
 	binary, otherBuild := build(b), os.Getenv("BALLAST_BASELINE")
 	tuned := newTeamRepository(b, 4000, 0)
 	tuned.declare(ConfigFile, `broker_defaults {

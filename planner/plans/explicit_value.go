@@ -15,33 +15,33 @@ import (
 // This file is the one place that reads the value of a key from a cluster, compares two values, and describes them.
 // Runs, merges, drift reports and the check for stale plans all use it, so they cannot disagree.
 
-// OwnValue is the value that is set directly on a topic or another object, and not inherited. For example, if a topic
-// has no override of retention.ms, its own value is Absent, although a default is in effect. Values in effect have the
-// type string, so that the two kinds cannot be compared by accident.
+// ExplicitValue is the value that is set directly on a topic or another object, and not inherited. For example, if a
+// topic has no override of retention.ms, its explicit value is Absent, although a default is in effect. Values in
+// effect have the type string, so that the two kinds cannot be compared by accident.
 //
-// Journals store an OwnValue as it is. Its form depends on the field:
+// Journals store an ExplicitValue as it is. Its form depends on the field:
 //   - A config or a plain value is Absent, or a quoted text. See SetTo.
 //   - A count is written in digits. See Number.
 //   - The existence of a topic or an ACL is Present or Absent. These constants are untyped, so they also fit a string.
-type OwnValue string
+type ExplicitValue string
 
-// SetTo returns the own value of a config or a plain value that is set to a text. The text is quoted, so that no text
-// can be mistaken for Absent.
-func SetTo(text string) OwnValue { return OwnValue(strconv.Quote(text)) }
+// SetTo returns the explicit value of a config or a plain value that is set to a text. The text is quoted, so that no
+// text can be mistaken for Absent.
+func SetTo(text string) ExplicitValue { return ExplicitValue(strconv.Quote(text)) }
 
 // SetOrAbsent is like SetTo, but returns Absent for nil.
-func SetOrAbsent(text *string) OwnValue {
+func SetOrAbsent(text *string) ExplicitValue {
 	if text == nil {
 		return Absent
 	}
 	return SetTo(*text)
 }
 
-// Number returns the own value of a count, such as the number of partitions.
-func Number[N int | int64](n N) OwnValue { return OwnValue(strconv.FormatInt(int64(n), 10)) }
+// Number returns the explicit value of a count, such as the number of partitions.
+func Number[N int | int64](n N) ExplicitValue { return ExplicitValue(strconv.FormatInt(int64(n), 10)) }
 
 // Text returns the text that was passed to SetTo. It returns nil for any other value, such as Absent.
-func (v OwnValue) Text() *string {
+func (v ExplicitValue) Text() *string {
 	text, err := strconv.Unquote(string(v))
 	if err != nil {
 		return nil
@@ -50,43 +50,43 @@ func (v OwnValue) Text() *string {
 }
 
 // Int returns the count that was passed to Number. It returns 0 for any other value.
-func (v OwnValue) Int() int64 {
+func (v ExplicitValue) Int() int64 {
 	n, _ := strconv.ParseInt(string(v), 10, 64)
 	return n
 }
 
-// Override returns a topic's own value of a config. The topic's configs must have been read.
-func Override(t *state.Topic, name string) OwnValue {
+// Override returns a topic's explicit value of a config. The topic's configs must have been read.
+func Override(t *state.Topic, name string) ExplicitValue {
 	if v := t.Config[name]; v.Source == state.SourceTopic {
 		return SetTo(v.Value)
 	}
 	return Absent
 }
 
-// Own returns the own values before and after the change.
-func (c StepConfig) Own() (before, after OwnValue) {
+// Explicit returns the explicit values before and after the change.
+func (c StepConfig) Explicit() (before, after ExplicitValue) {
 	return SetOrAbsent(c.Before), SetOrAbsent(c.After)
 }
 
-// Own returns the own values before and after the edit.
-func (e *Edit) Own() (before, after OwnValue) {
+// Explicit returns the explicit values before and after the edit.
+func (e *Edit) Explicit() (before, after ExplicitValue) {
 	switch {
 	case e.Config != nil:
-		return e.Config.Step().Own()
+		return e.Config.Step().Explicit()
 	case e.Value != nil:
-		return e.Value.Own()
+		return e.Value.Explicit()
 	}
-	// Other fields, such as a partition count, inherit nothing. So their values in effect are also their own values.
-	return OwnValue(e.Before), OwnValue(e.After)
+	// Other fields, such as a partition count, inherit nothing. So their values in effect are also their explicit values.
+	return ExplicitValue(e.Before), ExplicitValue(e.After)
 }
 
 // Reading is what a cluster shows for a key.
 type Reading struct {
-	// Value is the key's own value, which can be Absent. It is "" if there is no response:
+	// Value is the key's explicit value, which can be Absent. It is "" if there is no response:
 	//   - The value could not be read. See WhyUnknown.
 	//   - The key is a setting of a topic that does not exist.
 	//   - The key has no single value in the cluster, such as a replication factor or a placement rule.
-	Value OwnValue
+	Value ExplicitValue
 	// WhyUnknown is a sentence without a full stop if the value could not be read. Otherwise it is "".
 	WhyUnknown string
 	// NotOffered is true if the cluster does not have this kind of value at all. WhyUnknown is then set, too.
@@ -167,7 +167,7 @@ func presentIf(exists bool) Reading {
 }
 
 // Same reports whether two values of the key mean the same to Kafka, such as "0.5" and "0.50".
-func (k Key) Same(a, b OwnValue) bool {
+func (k Key) Same(a, b ExplicitValue) bool {
 	if a == b {
 		return true
 	}
@@ -186,7 +186,7 @@ func (k Key) Same(a, b OwnValue) bool {
 
 // Show returns a value of the key as a person would say it, such as "7 days" or "unset". It rounds, so use ShowApart
 // if a sentence has several values.
-func (k Key) Show(v OwnValue) string {
+func (k Key) Show(v ExplicitValue) string {
 	switch k.Field {
 	case FieldConfig, FieldValue:
 		return k.showSetting(v)
@@ -197,7 +197,7 @@ func (k Key) Show(v OwnValue) string {
 	}
 }
 
-func (k Key) showSetting(v OwnValue) string {
+func (k Key) showSetting(v ExplicitValue) string {
 	text := v.Text()
 	if text == nil {
 		return unset
@@ -213,7 +213,7 @@ func (k Key) showSetting(v OwnValue) string {
 
 // showConsent is Show for an attribute that allows a destructive change. The attribute max_bytes is a positive number,
 // which is shown as a size. The others, such as allow_remote, are not numbers.
-func showConsent(v OwnValue) string {
+func showConsent(v ExplicitValue) string {
 	if maxBytes := v.Int(); maxBytes > 0 {
 		return phrase.Bytes(maxBytes)
 	}
@@ -230,7 +230,7 @@ func needsQuotes(text string) bool {
 
 // ShowApart is Show for the values of one sentence. If rounding would make two different values look the same, it
 // returns all values exactly.
-func (k Key) ShowApart(values ...OwnValue) []string {
+func (k Key) ShowApart(values ...ExplicitValue) []string {
 	rounded := lists.Map(values, k.Show)
 	distinctValues, distinctRounded := len(lists.Set(values)), len(lists.Set(lists.Map(rounded, withoutAbout)))
 	if distinctRounded == distinctValues {
@@ -240,7 +240,7 @@ func (k Key) ShowApart(values ...OwnValue) []string {
 }
 
 // showExactly is like Show, but neither rounds nor adds a unit. It returns "604800000" instead of "7 days".
-func (k Key) showExactly(v OwnValue) string {
+func (k Key) showExactly(v ExplicitValue) string {
 	if v == Absent {
 		return k.Show(v) // There is nothing to round.
 	}
@@ -251,15 +251,15 @@ func (k Key) showExactly(v OwnValue) string {
 }
 
 // DescribeDifference returns a sentence without a full stop, such as "it is 30 days, declared 7 days".
-func (k Key) DescribeDifference(live, declared OwnValue) string {
+func (k Key) DescribeDifference(live, declared ExplicitValue) string {
 	words := k.ShowApart(live, declared)
 	return fmt.Sprintf("it is %s, declared %s", words[0], words[1])
 }
 
 // DescribeConflict describes a live value that somebody else has set. It returns "" if the live value is the old or
 // the new value of the planned change.
-func (k Key) DescribeConflict(live OwnValue, planned StepConfig) string {
-	before, after := planned.Own()
+func (k Key) DescribeConflict(live ExplicitValue, planned StepConfig) string {
+	before, after := planned.Explicit()
 	if k.Same(live, before) || k.Same(live, after) {
 		return ""
 	}
