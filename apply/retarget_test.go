@@ -206,7 +206,7 @@ func retargetKilledAt(t *testing.T, k killPoint, next string) bool {
 	return !slices.Contains(p.ISR, 4)
 }
 
-// Each seed interrupts three plans with random replicas, and stops brokers in between. The checker judges the runs.
+// Each seed interrupts three plans with random replicas, and stops brokers in between. The checker evaluates the runs.
 func TestRandomTakeoversEndAsPlanned(t *testing.T) {
 	t.Parallel()
 	for seed := range slow.Size(2, *soakRuns/4) {

@@ -195,8 +195,8 @@ func (b *block) asValues(kind *state.ValueKind, config cty.Value) (map[string]st
 }
 
 // warnOfBareConfig warns of a valid number without a unit that is so low that the unit was probably forgotten, as in
-// "log.retention.ms" = 7. Only topic configs have a lowest usual value. So a key is judged like the topic config that
-// inherits it, and a key that no topic inherits gets no warning.
+// "log.retention.ms" = 7. Only topic configs have a lowest usual value. So a key is evaluated like the topic config
+// that inherits it, and a key that no topic inherits gets no warning.
 func warnOfBareConfig(b *block, key *state.ValueKey, given cty.Value, at hcl.Range) {
 	written, _ := asConfigText(given) // The value is valid, so this cannot fail.
 	if warning := topicconfig.CheckBareNumber(key.Name, key.Topic, written, at); warning.Code != "" {

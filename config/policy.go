@@ -68,7 +68,7 @@ func (p *Policy) Evaluate(budgets PolicyBudgets, in PolicyInput) []diag.Diagnost
 const CodeMixedPolicy = "mixed_policy"
 
 const mixedPolicyAdvice = "A condition on plan.* cannot be combined with `topics`, topic.* or change.*, " +
-	"even in the message. To judge each topic, test only topic.* and change.*. " +
+	"even in the message. To evaluate each topic, test only topic.* and change.*. " +
 	"To limit a part of the plan, use only plan.*, and select from its edits. This example counts all kinds of edits:\n" +
 	"`length([for e in plan.edits : e if startswith(e.address, \"topic.PREFIX\")]) <= LIMIT`\n" +
 	"`ballast help policy` shows how to count only deletions or grants."

@@ -112,7 +112,7 @@ func TestAMergeChangesOnlyTheACLsOfItsKeys(t *testing.T) {
 	noErrors(t, merged(d, s, plans.AbsentKey("User:gone")))
 }
 
-func TestAChangeOfAccessIsJudgedByItsEffect(t *testing.T) {
+func TestAChangeOfAccessIsEvaluatedByItsEffect(t *testing.T) {
 	const newTopic = `
 		topic "new" {
 			partitions = 1

@@ -224,7 +224,7 @@ func TestANewTopicDoesNotShowADefaultThatWaits(t *testing.T) {
 	assert.NotEqual(t, 2, p.ChangeOf("u").InheritedMinISR)
 }
 
-func TestAMinISRThatWaitsIsStillJudged(t *testing.T) {
+func TestAMinISRThatWaitsIsStillEvaluated(t *testing.T) {
 	for name, declared := range map[string]restingState{
 		"its own": {own: onlyMinISR(2), replicas: 3}, "a default": {defaults: onlyMinISR(2), replicas: 3},
 	} {

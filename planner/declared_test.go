@@ -106,7 +106,7 @@ func TestALogDirBlockAllowsMovesOnlyIfItEmptiesItsLogDir(t *testing.T) {
 	d := drain(desired(), 1)
 	d.Unmanaged.Replicas = config.UnmanagedDrain
 	p := planOf(d, given.Cluster(3, 0, topic("t", given.On(1, 2))))
-	p.Brokers = nil // Judge only the moves, and not the cordon of the drained broker.
+	p.Brokers = nil // Evaluate only the moves, and not the cordon of the drained broker.
 	for drains, want := range map[bool]string{true: "", false: `moves replicas of topic "t"`} {
 		t.Run(fmt.Sprintf("drains=%v", drains), func(t *testing.T) {
 			d.Brokers = []config.Broker{{ID: 1, LogDirs: config.LogDirs{{Path: "/a", Drain: drains}}}}

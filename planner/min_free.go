@@ -124,7 +124,7 @@ func partitionsThatCanWait(c *clusterModel, moves []*move) map[state.TopicPartit
 }
 
 // bytesThatCanWait returns the size of the copies to this log dir that can wait. A copy between two log dirs of one
-// broker can always wait. A copy from another broker is judged by its partition: if any copy of the partition can
+// broker can always wait. A copy from another broker is evaluated by its partition: if any copy of the partition can
 // wait, all of them count, even an urgent one.
 func (d overfilledDir) bytesThatCanWait(hasCopyThatCanWait map[state.TopicPartition]bool) (bytes int64) {
 	for _, replica := range d.copies {

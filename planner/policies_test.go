@@ -39,7 +39,7 @@ func policyFailures(diagnostics []diag.Diagnostic) string {
 	return strings.Join(out, "; ")
 }
 
-func TestPoliciesJudgeTopicsAsTheyWillBe(t *testing.T) {
+func TestPoliciesEvaluateTopicsAsTheyWillBe(t *testing.T) {
 	d := loadHCL(t, `
 topic "raised" {
   partitions         = 2
@@ -82,7 +82,7 @@ policy "small" {
 	noErrors(t, p)
 }
 
-func TestAMergeIsJudgedByTheDeclaredFactorIfReplicasAreHidden(t *testing.T) {
+func TestAMergeIsEvaluatedByTheDeclaredFactorIfReplicasAreHidden(t *testing.T) {
 	d := loadHCL(t, `
 cluster "lab" { place_replicas = false }
 topic "a" {
@@ -102,7 +102,7 @@ policy "three copies" {
 	assert.Len(t, p.Changes, 1)
 }
 
-func TestAPlanFileIsJudgedByItsChanges(t *testing.T) {
+func TestAPlanFileIsEvaluatedByItsChanges(t *testing.T) {
 	d := loadHCL(t, `
 topic "raised" {
   partitions         = 2
@@ -333,7 +333,7 @@ policy "everything" {
 	assert.Equal(t, "1 3 true", policyFailures(p.Diagnostics))
 }
 
-func TestPoliciesJudgeATopicOutsideOfTheScopeOnlyIfItChanges(t *testing.T) {
+func TestPoliciesEvaluateATopicOutsideOfTheScopeOnlyIfItChanges(t *testing.T) {
 	d := loadHCL(t, `
 broker "1" { drain = true }
 topic "moved" {}

@@ -339,7 +339,7 @@ func TestForgedValuesMustBeDeclared(t *testing.T) {
 }
 
 // Topic a only inherits the new default, and b also changes itself. Topic own overrides the default.
-// Topic theirs is undeclared, so policies do not judge it.
+// Topic theirs is undeclared, so policies do not evaluate it.
 func TestPoliciesSeeWhatADefaultDoesToDeclaredTopics(t *testing.T) {
 	d := loadHCL(t, defaultsBlock(`"log.retention.ms" = "1d", "num.io.threads" = 8`, true)+`
 topic "a" {}
@@ -407,7 +407,7 @@ func TestANewQuotaThatAnUndeclaredOneHidesGetsAWarning(t *testing.T) {
 	assert.False(t, reports(p, "quota_hidden"), "%v", codes(p))
 }
 
-// Topic hidden cannot be described, so a policy cannot judge it. A number of threads is not a topic config.
+// Topic hidden cannot be described, so a policy cannot evaluate it. A number of threads is not a topic config.
 func TestPoliciesSeeOnlyTopicConfigsOfTopicsThatCanBeRead(t *testing.T) {
 	d := loadHCL(t, defaultsBlock(`"log.retention.ms" = "9d", "num.io.threads" = 8`, false)+`
 topic "hidden" {}

@@ -216,7 +216,7 @@ func brokenPlacement(topo *topology, t *topicModel, partition int32) string {
 	return ""
 }
 
-// worsePlacement says how a new list is further from the rules than the present one, or returns "". It judges
+// worsePlacement says how a new list is further from the rules than the present one, or returns "". It evaluates
 // frozen partitions, which only the balance block can move.
 func worsePlacement(topo *topology, t *topicModel, p *placement.Partition, list []state.BrokerID) string {
 	before := topo.ids(p.Replicas)

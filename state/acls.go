@@ -9,7 +9,7 @@ import (
 )
 
 // Access describes the access control of a cluster: its ACLs, and the facts that are needed to
-// judge a change of them.
+// evaluate a change of them.
 type Access struct {
 	// Authorizer is false if the cluster has no authorizer, and therefore cannot have ACLs.
 	Authorizer bool `json:"authorizer"`

@@ -74,7 +74,7 @@ func (p *Partition) IsMovingTo(replicas []BrokerID) bool {
 	return p != nil && p.InFlight() && slices.Equal(p.Target(), replicas)
 }
 
-// UnderMinISR reports whether the ISR is smaller than minISR. It judges the partition's health. To find out whether
+// UnderMinISR reports whether the ISR is smaller than minISR. It evaluates the partition's health. To find out whether
 // writes succeed, use Snapshot.Writable.
 //
 // For every version of Kafka, UnderMinISR caps minISR at the number of replicas that the partition had before its move.

@@ -1,6 +1,6 @@
 package state
 
-// This file defines rack_spread = "even", for all packages that place, import or judge replicas.
+// This file defines rack_spread = "even", for all packages that place, import or evaluate replicas.
 
 // EvenSpread returns the fewest and the most replicas of a partition that a rack holds if the
 // replicas are spread evenly over the given number of racks. It works for sites in the same way.

@@ -22,7 +22,7 @@ const (
 
 // ReplicaState returns the state of the broker's replica of a partition. A nil broker is down.
 //
-// The broker need not have a replica yet, so that the planner can judge a list that it proposes. For example, if a
+// The broker need not have a replica yet, so that the planner can evaluate a list that it proposes. For example, if a
 // partition is on [1 2] and the planner considers [3 2], the state on a running broker 3 is Arriving.
 func (b *Broker) ReplicaState(p *Partition) ReplicaState {
 	switch {

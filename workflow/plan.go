@@ -143,17 +143,17 @@ func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans
 	if options.RefusedBrokers = seen.refusedPlaceholders(ctx, p); len(options.RefusedBrokers) > 0 {
 		p = planner.Make(d, seen.snapshot, options)
 	}
-	refused, validationErr := seen.refusalsOf(ctx, p.AsJudged())
+	refused, validationErr := seen.refusalsOf(ctx, p.IncludingDeferred())
 	// Some hosted clusters set topic configs themselves, and refuse to remove them. That may have caused the refusals.
 	// So mark these configs in the snapshot and plan again. The new plan does not try to remove them.
 	if len(refused) > 0 {
 		hasFixedOverrides := seen.client.AddFixedOverrides(ctx, seen.snapshot)
 		if hasFixedOverrides {
 			p = planner.Make(d, seen.snapshot, options)
-			refused, validationErr = seen.refusalsOf(ctx, p.AsJudged())
+			refused, validationErr = seen.refusalsOf(ctx, p.IncludingDeferred())
 		}
 	}
-	refusedValues, valueValidationErr := seen.valueRefusalsOf(ctx, p.AsJudged())
+	refusedValues, valueValidationErr := seen.valueRefusalsOf(ctx, p.IncludingDeferred())
 	options.Refused = refused
 	options.RefusedValues = refusedValues
 	if len(options.Refused) > 0 || len(options.RefusedValues) > 0 {

@@ -94,8 +94,8 @@ func (r *Rates) StartSlowly() {
 // as having no delay.
 //
 // The order of the calls matters:
-//  1. extendRamp judges by the previous reading, which addReading replaces.
-//  2. endPauseIfDrained and changeRate judge by the new reading. The pause ends first, since a paused rate only falls.
+//  1. extendRamp goes by the previous reading, which addReading replaces.
+//  2. endPauseIfDrained and changeRate go by the new reading. The pause ends first, since a paused rate only falls.
 //  3. The note methods record the outcome, so they need the new rate.
 func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) {
 	// The brokers share r.clusterPeak, so their order affects the rates.

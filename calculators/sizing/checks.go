@@ -147,7 +147,7 @@ func checks(in *Input, r *Report) []Check {
 	return out
 }
 
-// verdictOf judges the figures of a check. An incomplete check can still be Broken: one broker's disk can be too
+// verdictOf evaluates the figures of a check. An incomplete check can still be Broken: one broker's disk can be too
 // small while the free space of another broker is unknown.
 func verdictOf(c *Check) Verdict {
 	switch {

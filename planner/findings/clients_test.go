@@ -80,7 +80,7 @@ func findingsOfConfig(block config.Topic, before state.Topic, key, value string)
 	})
 }
 
-func TestEveryTopicConfigIsJudgedForClients(t *testing.T) {
+func TestEveryTopicConfigIsEvaluatedForClients(t *testing.T) {
 	type edit struct{ before, value, want string }
 	harmful := map[string]edit{
 		"cleanup.policy":                  {"", "compact", "unread_records_deleted; keyless_records_refused"},
@@ -109,7 +109,7 @@ func TestEveryTopicConfigIsJudgedForClients(t *testing.T) {
 			"remote.log.copy.disable remote.log.delete.on.disable",
 		"apply waits for enough replicas":         "min.insync.replicas",
 		"it has its own test":                     "remote.storage.enable",
-		"the rule about weak topics judges it":    "unclean.leader.election.enable",
+		"the rule about weak topics evaluates it": "unclean.leader.election.enable",
 		"it only lets share groups use the topic": "errors.deadletterqueue.group.enable",
 	}
 	excused := strings.Fields(strings.Join(slices.Collect(maps.Values(harmless)), " "))

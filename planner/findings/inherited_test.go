@@ -13,7 +13,7 @@ import (
 
 var brokerDefaults = state.Entity{Block: state.BrokerDefaults.Block}
 
-func TestANewDefaultIsJudgedForEachTopicThatInheritsIt(t *testing.T) {
+func TestANewDefaultIsEvaluatedForEachTopicThatInheritsIt(t *testing.T) {
 	for name, test := range map[string]struct {
 		key, before, after string
 		source             state.ConfigSource

@@ -158,7 +158,7 @@ func describeTraffic(c *cluster, quota state.Entity, key string) string {
 	return ""
 }
 
-// quotaChanges returns the changes of quotas whose effect can be judged. It skips a change if the live quotas are
+// quotaChanges returns the changes of quotas whose effect can be evaluated. It skips a change if the live quotas are
 // unknown. It also skips the quotas of an absent_principal block, since that principal has no clients to limit.
 func quotaChanges(c *cluster, p *plans.Plan) []plans.ValueChange {
 	return lists.Filter(p.Values, func(change plans.ValueChange) bool {

@@ -55,7 +55,7 @@ func (b *balancer) neededRelief(m Measure) float64 {
 // searchWithSlack returns to a checkpoint, adds slack in the given measures, and searches again. It returns a
 // checkpoint for undoing that search. Restoring the returned checkpoint keeps the slack.
 //
-// The result is kept only if it is closer to the limits without slack. Limits with slack cannot judge the result,
+// The result is kept only if it is closer to the limits without slack. Limits with slack cannot evaluate the result,
 // since each plan derives the slack from the loads that it finds. The slack from placement A could favor placement B,
 // and the slack from B could favor A. Successive plans would then move the same replicas back and forth.
 func (b *balancer) searchWithSlack(withoutSlack checkpoint, measures []Measure) checkpoint {

@@ -405,7 +405,7 @@ func (b *balancer) isCloserToLimits(start checkpoint) bool {
 	return distanceRemoved > roundingError
 }
 
-// checkpoint is a state that the search can return to: a placement, and the constraints by which it is judged.
+// checkpoint is a state that the search can return to: a placement, and the constraints by which it is evaluated.
 // Restoring a checkpoint does not reset the balancer's other fields, such as triggered, round and lackedSpace.
 type checkpoint struct {
 	// brokerOf has the broker of each slot.

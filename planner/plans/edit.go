@@ -97,7 +97,7 @@ type Edit struct {
 	Key
 	// Before and After are the values in effect, as policies see them. For example, if a topic loses its override of
 	// retention.ms, After is the default that the topic then inherits. To compare an edit with a cluster, use
-	// [Edit.Own], which returns Absent instead of that default.
+	// [Edit.Explicit], which returns Absent instead of that default.
 	Before, After string
 	// Causes has the addresses of the declarations that ask for the edit, and is never empty.
 	// It starts with one cause for each copy, so an address can repeat. For example, if the balance block asks for both

@@ -97,7 +97,7 @@ func (w workCheck) isInOldLogDir(m *LogDirMove) bool {
 	return path == "" || path == m.From
 }
 
-// isRunningMoveLeft judges a move that was running when the plan was made. Somebody may have cancelled it since.
+// isRunningMoveLeft evaluates a move that was running when the plan was made. Somebody may have cancelled it since.
 func (w workCheck) isRunningMoveLeft(m InFlight) bool {
 	tp := state.TopicPartition{Topic: m.Topic, Partition: m.Partition}
 	if w.isHidden(m.Topic) || w.mayBeMoving(tp) {

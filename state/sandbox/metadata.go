@@ -103,7 +103,7 @@ func (c *call) showTopic(t *topic, out *kmsg.MetadataResponseTopic) {
 }
 
 // offline returns those of the given replicas that are out of the ISR, and whose broker is fenced or whose log
-// directory has failed. It always judges by the present state, even if the list of replicas is an earlier one.
+// directory has failed. It always goes by the present state, even if the list of replicas is an earlier one.
 func (c *cluster) offline(p *partition, replicas []int32) []int32 {
 	var out []int32
 	for _, id := range replicas {

@@ -338,7 +338,7 @@ func TestOfTwoEntriesForOnePartitionTheLastWins(t *testing.T) {
 	l.is("t", 0, ids(1, 4), ids(1, 4))
 }
 
-func TestAnEntryIsJudgedByTheStateBeforeTheRequest(t *testing.T) {
+func TestAnEntryIsEvaluatedByTheStateBeforeTheRequest(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1, 2))
 	req := reassignment("t", 0, ids(1, 3))

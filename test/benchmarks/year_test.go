@@ -306,7 +306,7 @@ func (y *year) compareWithFirstDay() {
 		assert.LessOrEqual(y, c.journalBytes, maxJournalBytes, names[i])
 		assert.LessOrEqual(y, c.CPU, 2*first[i].CPU, names[i])
 		assert.LessOrEqual(y, c.MiB, 2*first[i].MiB, names[i])
-		// To judge pending changes, a command does the work of a merge, and reads the commit of each one.
+		// To evaluate pending changes, a command does the work of a merge, and reads the commit of each one.
 		got, limit := withPending[i], 3*(first[i].CPU+first[0].CPU)
 		assert.LessOrEqual(y, got.journalBytes, maxJournalBytes, "%s with pending changes", names[i])
 		assert.LessOrEqual(y, got.CPU, limit, "%s with pending changes", names[i])

@@ -1,4 +1,4 @@
-// Package busytest runs the ballast program on real Kafka while producers write, and judges it by
+// Package busytest runs the ballast program on real Kafka while producers write, and evaluates it by
 // the effect on them. It has only tests.
 //
 // kafka_test.go and kafka_journal_test.go have long scenarios on loopback. kafka_bench_test.go has

@@ -378,7 +378,7 @@ func (o outcome) check(b *testing.B, mostRatio float64, mostP99 time.Duration) {
 func (o outcome) reportDoubled(b *testing.B) time.Duration {
 	during := o.moving()
 	during.from = during.from.Add(doubleAfter + recoveryTime)
-	require.True(b, during.from.Before(during.to), "the copy ended too early to judge the doubling")
+	require.True(b, during.from.Before(during.to), "the copy ended too early to evaluate the doubling")
 	b.ReportMetric(millis(o.percentile(during, 50)), "p50-ms-doubled")
 	b.ReportMetric(millis(o.percentile(during, 99)), "p99-ms-doubled")
 	return o.percentile(during, 50)

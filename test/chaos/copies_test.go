@@ -74,12 +74,12 @@ func (w *copyWatch) check(ctx context.Context) {
 	for broker, partitions := range received {
 		rates, _ := w.observer.copyRates(ctx, broker, partitions...)
 		for id, rate := range rates {
-			w.judge(replica{id, broker}, rate)
+			w.checkRate(replica{id, broker}, rate)
 		}
 	}
 }
 
-func (w *copyWatch) judge(r replica, rate int64) {
+func (w *copyWatch) checkRate(r replica, rate int64) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
 	if slices.Contains(w.exempted, r) || slices.Contains(w.exempted, replica{broker: r.broker}) || !w.outages.isNew(r) {
@@ -169,7 +169,7 @@ func ratesBetween(before, after *observation, broker int32, values map[string]st
 	return rates
 }
 
-func TestTheJudgeFindsACopyWithoutAThrottle(t *testing.T) {
+func TestTheCheckerFindsACopyWithoutAThrottle(t *testing.T) {
 	showing := func(epoch int32, isr ...int32) *observation {
 		p := partition{partitionID: single, leaderEpoch: epoch, replicas: []int32{1, 2}, isr: isr}
 		return &observation{partitions: []partition{p}}
@@ -194,7 +194,7 @@ func TestTheJudgeFindsACopyWithoutAThrottle(t *testing.T) {
 			w := &copyWatch{outages: newOutages()}
 			w.exempt(c.exempted)
 			for id, rate := range ratesBetween(copying, c.after, 2, map[string]string{"2": c.rate, single.topic: c.list}) {
-				w.judge(replica{id, 2}, rate)
+				w.checkRate(replica{id, 2}, rate)
 			}
 			found, _ := w.takeFindings()
 			assert.Equal(t, c.isFinding, len(found) > 0, "%q", found)

@@ -1,5 +1,5 @@
 // Package chaos runs the built program against real Kafka, with random edits under random faults.
-// `make chaos TIME=1h SEED=1` starts it. Without those flags, only the tests of the judge and the draw run.
+// `make chaos TIME=1h SEED=1` starts it. Without those flags, only the tests of the checker and the draw run.
 //
 // Each seed starts a cluster and plays some rounds. A round edits the files, starts a run, injects faults,
 // heals them, and then follows ballast's advice until nothing is left to do. Every kind of fault happens
@@ -10,10 +10,10 @@
 // On Kafka 4, every third seed has one controller instead of three, and only cuts a broker from it. With
 // FAULTS=cut-broker, all seeds do. With FAULTS=blackout, all seeds draw only that.
 //
-// The judge shares no code with the product: it sees ballast's output and exit codes, and reads the cluster
+// The checker shares no code with the product: it sees ballast's output and exit codes, and reads the cluster
 // with franz-go.
 //
-// Read chaos_test.go first, then round_test.go. judge_test.go judges the state after a run. While it runs,
-// outages_test.go judges refused writes, write_times_test.go slow writes, copies_test.go the throttles, and
+// Read chaos_test.go first, then round_test.go. checks_test.go evaluates the state after a run. While it runs,
+// outages_test.go evaluates refused writes, write_times_test.go slow writes, copies_test.go the throttles, and
 // gates_test.go a retry.
 package chaos

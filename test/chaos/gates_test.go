@@ -83,7 +83,7 @@ func startedMoves(before, after *observation) (started []string) {
 	return started
 }
 
-func TestTheJudgeFindsAMoveThroughAClosedGate(t *testing.T) {
+func TestTheCheckerFindsAMoveThroughAClosedGate(t *testing.T) {
 	type ids = []int32
 	for name, c := range map[string]struct {
 		before, after partition

@@ -87,7 +87,7 @@ func (o *outages) runningBrokers() []int32 {
 	return without(allBrokers, o.down)
 }
 
-// noteStall notes that the whole machine stood still. That freezes every broker, and the judge too.
+// noteStall notes that the whole machine stood still. That freezes every broker, and the checker too.
 func (o *outages) noteStall(during span) {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
@@ -160,8 +160,8 @@ func (o *outages) noteRefusal(id partitionID, during span) {
 	o.refusals = append(o.refusals, refusal{id, during})
 }
 
-// judgeRefusals judges and forgets the refusals up to a time.
-func (o *outages) judgeRefusals(until time.Time) (unexplained []string, excused int) {
+// checkRefusals evaluates and forgets the refusals up to a time.
+func (o *outages) checkRefusals(until time.Time) (unexplained []string, excused int) {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
 	var later []refusal
@@ -247,7 +247,7 @@ func TestAFaultExcusesOnlyTheRefusalsThatItExplains(t *testing.T) {
 				o.observe(now, &observation{partitions: []partition{{partitionID: id, replicas: m.replicas, isr: m.isr}}})
 			}
 			o.noteRefusal(id, span{now, now})
-			unexplained, _ := o.judgeRefusals(now)
+			unexplained, _ := o.checkRefusals(now)
 			assert.Equal(t, c.isExcused, len(unexplained) == 0, "%q", unexplained)
 		})
 	}
@@ -261,9 +261,9 @@ func TestAnExcuseCoversOnePartitionForItsTime(t *testing.T) {
 	o.noteRefusal(single, span{soon, soon})
 	o.noteRefusal(partitionID{"orders", 0}, span{start, start})
 	o.noteRefusal(single, span{late, late})
-	got, excused := o.judgeRefusals(soon)
+	got, excused := o.checkRefusals(soon)
 	assert.Equal(t, []string{"00:00:00 orders-0"}, got, "at first")
 	assert.Equal(t, 1, excused, "at first")
-	got, _ = o.judgeRefusals(late)
+	got, _ = o.checkRefusals(late)
 	assert.Equal(t, []string{"01:00:00 single-0"}, got)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// This file has what people do during a run, with Kafka's tools or with ballast, and judges how the run reacts.
+// This file has what people do during a run, with Kafka's tools or with ballast, and evaluates how the run reacts.
 
 const (
 	// reactionTime is how long a run can take to react to a change by hand, even on a busy machine.

@@ -15,7 +15,7 @@ import (
 const (
 	// maxAdvice is how many advised commands can be needed until nothing is left to do.
 	maxAdvice = 6
-	// metadataLag is how long the judge waits for the brokers to show what the controller has done.
+	// metadataLag is how long the checker waits for the brokers to show what the controller has done.
 	metadataLag = time.Minute
 	// recoveryTime is how long Kafka gets to bring replicas back in sync.
 	recoveryTime = 10 * time.Minute
@@ -25,7 +25,7 @@ const (
 	waitForLock = " -lock-timeout 2m"
 )
 
-// play edits the files, runs ballast under the round's faults, and judges the outcome.
+// play edits the files, runs ballast under the round's faults, and evaluates the outcome.
 func (tr *trial) play(r round, random *rand.Rand) {
 	if r.has(blackout) {
 		tr.playBlackout(random)
@@ -64,7 +64,7 @@ func (tr *trial) play(r round, random *rand.Rand) {
 	// without a new commit also passes while that work waits for a pause.
 	isRetryInPause := in.paused && run != first
 	coversRequest := (wasSettled && !isRetryInPause) || !tr.setup.byMerge
-	tr.judgeSuccess(run, coversRequest, expectation{
+	tr.checkSuccess(run, coversRequest, expectation{
 		since:      since,
 		victims:    in.victims(),
 		allElected: wasSettled && run == first && !tr.steppedIn,
@@ -256,7 +256,7 @@ func (tr *trial) followAdvice(last *command) {
 		last = tr.run(unattended(advice))
 		if strings.HasPrefix(advice, "apply") {
 			coversRequest := advice == "apply"
-			tr.judgeSuccess(last, coversRequest, expectation{since: began})
+			tr.checkSuccess(last, coversRequest, expectation{since: began})
 		}
 	}
 	tr.fail("the advice does not converge: %q", followed)
@@ -301,7 +301,7 @@ func (tr *trial) adviceOfDrift() string {
 	return "apply" // Drift names no command for ordinary differences.
 }
 
-// expectation says what the judge can ask of a cluster, given the faults that it has had.
+// expectation says what the checker can ask of a cluster, given the faults that it has had.
 type expectation struct {
 	// since is the time from which a hurt broker is excused: see mismatches and leaderMismatches.
 	since time.Time
@@ -315,9 +315,9 @@ func (tr *trial) excusedBrokers(e expectation) []int32 {
 	return slices.Concat(e.victims, tr.outages.hurtSince(e.since))
 }
 
-// judgeSuccess checks what exit code 0 of an apply promises. Even a run that covers only a part of the request must
+// checkSuccess checks what exit code 0 of an apply promises. Even a run that covers only a part of the request must
 // leave no throttle, unless it says that moves continue.
-func (tr *trial) judgeSuccess(run *command, coversRequest bool, e expectation) {
+func (tr *trial) checkSuccess(run *command, coversRequest bool, e expectation) {
 	if run.exitCode != 0 {
 		return
 	}
@@ -368,19 +368,19 @@ func (tr *trial) requireNoHarm(until time.Time) {
 	if len(unthrottled) > 0 {
 		tr.report("copies ran without a throttle:\n%s", firstLines(unthrottled))
 	}
-	unexplained, excused := tr.outages.judgeRefusals(until)
+	unexplained, excused := tr.outages.checkRefusals(until)
 	tr.tally.excusedRefusals += excused
 	if len(unexplained) > 0 {
 		tr.report("no fault explains these refused writes:\n%s", firstLines(unexplained))
 	}
-	unexplained, excused = tr.writeTimes.judge(until)
+	unexplained, excused = tr.writeTimes.check(until)
 	tr.tally.excusedSlowWrites += excused
 	if len(unexplained) > 0 {
 		tr.report("nothing explains why these writes took over %s:\n%s", slowAfter, firstLines(unexplained))
 	}
 }
 
-// finish waits until a command has ended, and judges how it behaved.
+// finish waits until a command has ended, and evaluates how it behaved.
 func (tr *trial) finish(c *command) {
 	<-c.ended
 	tr.note("command %d exited with %d", c.number, c.exitCode)

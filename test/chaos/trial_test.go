@@ -76,7 +76,7 @@ func (tr *trial) repository() string { return filepath.Join(tr.dir, "repository"
 // cutsBrokers reports whether the seed is one of those that draw only cutBroker.
 func (tr *trial) cutsBrokers() bool { return slices.Contains(tr.deck.kinds, cutBroker) }
 
-// startCluster starts Kafka and the judge's client. If the seed fails, the logs of all nodes are kept.
+// startCluster starts Kafka and the checker's client. If the seed fails, the logs of all nodes are kept.
 func (tr *trial) startCluster() {
 	options := realkafka.Options{Controllers: 3, KafkaDefaults: true, Heap: "768m"}
 	if tr.cutsBrokers() {

@@ -199,8 +199,8 @@ func (w *writeTimes) isKnownLimit(write slowWrite) bool {
 	return write.isInOldList || (isUnwatched && (m.sharesBroker || write.mayHaveLowRate))
 }
 
-// judge judges and forgets the slow writes up to a time.
-func (w *writeTimes) judge(until time.Time) (unexplained []string, excused int) {
+// check evaluates and forgets the slow writes up to a time.
+func (w *writeTimes) check(until time.Time) (unexplained []string, excused int) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
 	var later []slowWrite
@@ -274,7 +274,7 @@ func TestWhichSlowWritesAreExcused(t *testing.T) {
 				g.w.observe(at(second), seen)
 			}
 			g.w.noteSlow(moved, during)
-			unexplained, _ := g.w.judge(at(60))
+			unexplained, _ := g.w.check(at(60))
 			assert.Equal(t, !c.isExcused, slices.Contains(unexplained, during.from.Format(time.TimeOnly)+" orders-0"))
 		})
 	}

@@ -15,7 +15,7 @@ import (
 // Promise names one of the promises in docs/safety.md.
 type Promise string
 
-// These are the promises that the checker judges.
+// These are the promises that the checker evaluates.
 const (
 	Writable  Promise = "producers keep writing"
 	Consent   Promise = "no loss without consent"
@@ -128,7 +128,7 @@ func (c *Checker) verify(v sandbox.View, promise Promise, err error) {
 	}
 }
 
-// Write implements sandbox.Observer. It judges each write request that ballast's client sends during a run.
+// Write implements sandbox.Observer. It evaluates each write request that ballast's client sends during a run.
 // Any other write counts as a disturbance. The cluster calls the returned function after it has handled the
 // request.
 func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) func() {
@@ -208,7 +208,7 @@ func (c *Checker) activeRun() *Run {
 	return writer
 }
 
-// Tick implements sandbox.Observer. It judges the moves that runs have started, even if those runs have ended.
+// Tick implements sandbox.Observer. It evaluates the moves that runs have started, even if those runs have ended.
 // The cluster calls the returned function after it has advanced its clock.
 func (c *Checker) Tick(v sandbox.View) func() {
 	began := v.Now()

@@ -1,4 +1,4 @@
-// Package checker judges ballast's promises from outside, in tests. It watches an embedded
+// Package checker evaluates ballast's promises from outside, in tests. It watches an embedded
 // cluster at every write and every tick:
 //
 //  1. A partition that accepted acks=all writes still does, unless a fault explains it (availability.go).

@@ -55,7 +55,7 @@ type Run struct {
 // Killed is the exit code of a run that did not end by itself.
 const Killed = -1
 
-// Begin starts judging the writes of ballast's client. Call End when the run is over.
+// Begin starts evaluating the writes of ballast's client. Call End when the run is over.
 func (c *Checker) Begin(o RunOptions) *Run {
 	r := &Run{
 		checker:   c,

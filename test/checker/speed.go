@@ -37,7 +37,7 @@ type replica struct {
 }
 
 // checkBystanders returns an error if ballast has throttled a follower for longer than listTime
-// although its partition is not moving. The argument began is the start of the tick to judge. It
+// although its partition is not moving. The argument began is the start of the tick to evaluate. It
 // checks nothing without an active run, or shortly after a fault, because ballast cannot update its
 // throttle lists then.
 func (c *Checker) checkBystanders(v sandbox.View, began time.Time, followers []sandbox.Follower) error {

@@ -402,7 +402,7 @@ principal "User:app" { reads = ["a"] }
 	assert.Empty(t, d.Principals)
 }
 
-func TestADeclaredClusterKeepsWhatTheImportCannotJudge(t *testing.T) {
+func TestADeclaredClusterKeepsWhatTheImportCannotEvaluate(t *testing.T) {
 	const text = `cluster "dev" {}
 cluster "prod" {}
 topic "hidden" { partitions = 1 }

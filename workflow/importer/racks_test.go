@@ -30,7 +30,7 @@ func TestOnlyAKnownUnevenSpreadIsKept(t *testing.T) {
 	}{
 		"an unknown rack": {
 			replicas: given.On(1, 3, 4), change: stoppedWithoutRack,
-			warning: `Broker 4 is down: Its rack is unknown, so the import could not judge the rack spread of topic "a"`,
+			warning: `Broker 4 is down: Its rack is unknown, so the import could not evaluate the rack spread of topic "a"`,
 		},
 		"a known rack": {replicas: given.On(1, 3, 4), change: stopped, warning: "Broker 4 is down: It has replicas"},
 		"a declared rack": {

@@ -230,7 +230,7 @@ func (im *importer) warnOfStoppedBrokers() {
 		var detail string
 		switch {
 		case len(topics) > 0 && rack == "" && len(racks.live) > 0:
-			detail = "Its rack is unknown, so the import could not judge the rack spread of " + names + ". " +
+			detail = "Its rack is unknown, so the import could not evaluate the rack spread of " + names + ". " +
 				"Their partitions on this broker count as even. When it is back, run `ballast drift`."
 		case len(topics) > 0:
 			detail = "It has replicas of " + names + ", which a plan may move once it is back. Then run `ballast drift`."

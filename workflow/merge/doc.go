@@ -23,7 +23,7 @@
 //	declarations.go  turns a configuration into keys and values, and compares two of them
 //	changes.go       collects the new and the open changes, and the old values that each one can overwrite
 //	dependent.go     adds the unedited placement rules whose meaning the merge changes, and defers them in incidents
-//	judge.go         decides whether a change is done, conflicts, waits or is written
+//	evaluate.go      decides whether a change is done, conflicts, waits or is written
 //	values.go        makes those decisions for quotas and broker defaults
 //	logins.go        keeps a merge from losing a password, or from leaving a user without one
 //	losses.go        keeps a merge from deleting a topic's records unless `plan -base` could show that loss
@@ -43,7 +43,7 @@
 //
 // Before that, late.go makes a job wait for the writes of the job that it has interrupted.
 //
-// assess.go judges the open changes for `ballast drift` with the same parts.
+// assess.go evaluates the open changes for `ballast drift` with the same parts.
 //
 // review.go uses the same parts for a pull request. review_snapshot.go first brings an older snapshot up to the
 // base. review_losses.go and review_pending.go find the records that the pull request can delete.

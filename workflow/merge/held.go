@@ -53,15 +53,15 @@ func (m *Merge) recheck(held, pending []*change, head *declarations) {
 			m.recheckAbsentPrincipal(c, head, covered)
 			continue
 		}
-		rejudged := *c // judge modifies the change, so it gets a copy.
-		rejudged.judge(head, m.Live)
+		rechecked := *c // evaluate modifies the change, so it gets a copy.
+		rechecked.evaluate(head, m.Live)
 		switch {
-		case rejudged.verdict == done, c.isObsolete(head):
+		case rechecked.verdict == done, c.isObsolete(head):
 			c.verdict = done
 		case c.CanConflict(): // The live value still differs, or cannot be read.
 			c.verdict = staysHeld
 			if c.Cause == journal.CauseConflict && !c.isRefusedDeletion() {
-				c.Reason = cmp.Or(rejudged.conflict, c.Reason) // The note should show the current live value.
+				c.Reason = cmp.Or(rechecked.conflict, c.Reason) // The note should show the current live value.
 			}
 		default: // The key has no live value to compare with.
 			c.verdict = staysHeld // recheckRules can still close the change.
@@ -72,8 +72,8 @@ func (m *Merge) recheck(held, pending []*change, head *declarations) {
 }
 
 // recheckAbsentPrincipal is recheck for an absent_principal block. The change stays held while the principal keeps
-// access that this run neither removes nor reports. judge cannot decide that, because it does not look at what access
-// is left.
+// access that this run neither removes nor reports. evaluate cannot decide that, because it does not look at what
+// access is left.
 func (m *Merge) recheckAbsentPrincipal(c *change, head *declarations, covered map[plans.Key]bool) {
 	if keepsAccess(c.Key, head, covered, m.Live) {
 		c.verdict = staysHeld

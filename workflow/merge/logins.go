@@ -21,9 +21,9 @@ import (
 // foreignPassword is the value of a mechanism whose password another tool has set.
 var foreignPassword = plans.SetTo(state.ForeignPassword)
 
-// judgeForeignPassword sets the verdict of a login's change if it depends on a foreign password, which ballast can
+// evaluateForeignPassword sets the verdict of a login's change if it depends on a foreign password, which ballast can
 // neither write nor restore. It reports whether it has set one.
-func (c *change) judgeForeignPassword(live plans.Reading) bool {
+func (c *change) evaluateForeignPassword(live plans.Reading) bool {
 	wasNeverOurs := lists.All(c.Expected, func(v plans.ExplicitValue) bool { return v == foreignPassword || v == plans.Absent })
 	switch {
 	case !c.target.isDeclared() && (live.Value == foreignPassword || (live.IsUnknown() && wasNeverOurs)):
@@ -146,7 +146,7 @@ func deferLogins(changes []*change, head *declarations, live *state.Snapshot) (d
 			continue
 		case stuck[i].verdict == waits:
 			c.wait("it waits for " + stuck[i].Describe())
-		default: // Later jobs do not judge a held change, so c must be held, too.
+		default: // Later jobs do not evaluate a held change, so c must be held, too.
 			c.refuse("it depends on " + stuck[i].Describe() + ", which conflicts")
 			if c.isRemovedWithBlock() {
 				c.conflict += c.adviceForRemovedBlock()

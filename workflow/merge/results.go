@@ -74,7 +74,7 @@ func (m *Merge) commitOfHeadFiles() string {
 }
 
 // nextMerges returns the merges for the new cursor: those of the old cursor, and the new commits. The arguments are the
-// judged changes, the notes of the run, the rules that it leaves out, and the declarations that it compares.
+// evaluated changes, the notes of the run, the rules that it leaves out, and the declarations that it compares.
 func (m *Merge) nextMerges(
 	changes []*change, notes Notes, left leftOutRules, base, head *declarations,
 ) []journal.Merge {

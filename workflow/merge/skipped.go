@@ -276,7 +276,7 @@ func (s *Skipped) missedUndo(key plans.Key, head *declarations, live *state.Snap
 		return Note{}, false
 	}
 	last := s.lastStep(key)
-	undo := last.judged(key, s.last, live)
+	undo := last.asChange(key, s.last, live)
 	if !undo.isDue() || head.isCoveredByAbsentPrincipal(key) {
 		return Note{}, false
 	}
@@ -364,18 +364,18 @@ func (st step) isDeletion(key plans.Key) bool {
 	return key.Field == plans.FieldExists && st.after.explicit == plans.Absent
 }
 
-// judged returns the step as a change with a verdict, as if a job were to apply this step alone.
-func (st step) judged(key plans.Key, declared *declarations, live *state.Snapshot) *change {
+// asChange returns the step as a change with a verdict, as if a job were to apply this step alone.
+func (st step) asChange(key plans.Key, declared *declarations, live *state.Snapshot) *change {
 	c := &change{OpenChange: journal.OpenChange{Key: key}, before: st.before, target: st.after}
-	c.judge(declared, live)
+	c.evaluate(declared, live)
 	return c
 }
 
 // liveValues returns the values in the cluster that applying the step would overwrite. Most keys have one. A
 // replication factor has several if the partitions differ, and a placement rule has none.
 func (st step) liveValues(key plans.Key, declared *declarations, live *state.Snapshot) []plans.ExplicitValue {
-	// Expected lists the values that a change may overwrite. It starts empty here, so judge sets it to the live values.
-	return st.judged(key, declared, live).Expected
+	// Expected lists the values that a change may overwrite. It starts empty here, so evaluate sets it to the live values.
+	return st.asChange(key, declared, live).Expected
 }
 
 // isOutstanding reports whether applying the step would still change the cluster after this run. The argument
@@ -390,7 +390,7 @@ func (st step) isOutstanding(
 		return st.isBrokerFlagOutstanding(id, live)
 	}
 	hasLiveValue := key.CanConflict()
-	return hasLiveValue && st.judged(key, declared, live).isDue()
+	return hasLiveValue && st.asChange(key, declared, live).isDue()
 }
 
 // isBrokerFlagOutstanding is isOutstanding for the flags drain and dead. The cluster does not store these flags, so the

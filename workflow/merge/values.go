@@ -90,8 +90,8 @@ func loweredMinISR(key plans.Key, live *state.Snapshot) *state.LoweredMinISR {
 	return live.LoweredMinISR()
 }
 
-// judgeValue sets the verdict of a change that sets or removes a plain value.
-func (c *change) judgeValue(live *state.Snapshot) {
+// evaluateValue sets the verdict of a change that sets or removes a plain value.
+func (c *change) evaluateValue(live *state.Snapshot) {
 	if c.keepsLiveValue() {
 		c.verdict = done
 		return
@@ -100,7 +100,7 @@ func (c *change) judgeValue(live *state.Snapshot) {
 	inCluster := c.Read(live)
 	lowered := loweredMinISR(c.Key, live)
 	switch {
-	case c.Address.IsLogin() && c.judgeForeignPassword(inCluster):
+	case c.Address.IsLogin() && c.evaluateForeignPassword(inCluster):
 	case inCluster.NotOffered && target == plans.Absent: // A cluster without such values has none to remove.
 		c.verdict = done
 	case inCluster.IsUnknown():
@@ -121,9 +121,9 @@ func (c *change) judgeValue(live *state.Snapshot) {
 	}
 }
 
-// judgeAbsentPrincipal judges the declaration of a principal as absent. The plan then removes all of its
+// evaluateAbsentPrincipal evaluates the declaration of a principal as absent. The plan then removes all of its
 // access, including what was granted by hand, so the change never conflicts.
-func (c *change) judgeAbsentPrincipal(live *state.Snapshot) {
+func (c *change) evaluateAbsentPrincipal(live *state.Snapshot) {
 	switch {
 	case !c.target.isDeclared(): // Removing the absent_principal block changes nothing in the cluster.
 		c.verdict = done

@@ -12,7 +12,7 @@ import (
 	"ballast/state"
 )
 
-// This file overrides the verdicts of the function judge. A change that could be written must still wait if
+// This file overrides the verdicts of the function evaluate. A change that could be written must still wait if
 // its declaration has errors, or if another change must be applied first. A change is not written at all if its old
 // value is unknown.
 

@@ -126,7 +126,7 @@ func explainMissingChange(c plans.StepConfig, firstCause string) string {
 }
 
 // wasSkipped reports whether this round's Read has left out a task, because the task was still blocked. Check and Gate
-// cannot judge such a task, so Admit keeps it from starting in this round.
+// cannot evaluate such a task, so Admit keeps it from starting in this round.
 func (k *SetConfig) wasSkipped(t *step.Task) bool {
 	// Read asks for all configs of a task or for none. k.shown has an entry even if no broker has responded.
 	_, asked := k.shown[temporary.TopicKey(t.Topic, t.Step.Config[0].Name)]

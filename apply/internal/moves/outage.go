@@ -76,7 +76,7 @@ func (k *Reassign) acceptsWrites(tp state.TopicPartition, minISR int) bool {
 }
 
 // allAcceptWrites reports whether every partition of the cluster is known to accept writes with acks=all.
-// It judges by each topic's regular min ISR, even while ballast has lowered that value temporarily. A topic whose min
+// It goes by each topic's regular min ISR, even while ballast has lowered that value temporarily. A topic whose min
 // ISR is unknown is missing from k.health.MinISR, and so gets the value 0.
 func (k *Reassign) allAcceptWrites() bool {
 	for tp := range k.session.View.Partitions {

@@ -83,7 +83,7 @@ type backlogChange struct {
 	took   time.Duration
 }
 
-// isLongEnough reports whether the broker has copied for long enough to judge its speed.
+// isLongEnough reports whether the broker has copied for long enough to evaluate its speed.
 func (c backlogChange) isLongEnough() bool { return c.took >= schedule.MeasuredAfter }
 
 // measuredRate returns the bytes per second by which the backlog has shrunk. It returns 0 if it is too early to tell,

@@ -232,7 +232,7 @@ func (h *lossHistory) keptDays() map[string]int {
 	return kept
 }
 
-// runJob runs a job, and judges each loss that it causes.
+// runJob runs a job, and evaluates each loss that it causes.
 func (h *lossHistory) runJob() (out string) {
 	before := h.keptDays()
 	code, out := h.applyBesideOthers("-changed", "-full")

@@ -100,11 +100,11 @@ func TestEveryACLOnRealKafka(t *testing.T) {
 	left, err := s.client.ACLsFrom(t.Context(), 1)
 	require.NoError(t, err)
 	assert.Empty(t, left)
-	s.judgesRangesOfHostsAsKafkaDoes()
+	s.checksRangesOfHostsAsKafkaDoes()
 }
 
-// judgesRangesOfHostsAsKafkaDoes plans a grant for each range, and then sends that grant to Kafka.
-func (s *accessStory) judgesRangesOfHostsAsKafkaDoes() {
+// checksRangesOfHostsAsKafkaDoes plans a grant for each range, and then sends that grant to Kafka.
+func (s *accessStory) checksRangesOfHostsAsKafkaDoes() {
 	for host, exit := range map[string]int{
 		"10.0.0.0/8": exitDone, "10.0.0.1/8": exitDone, "0.0.0.0/0": exitDone, "2001:db8::/32": exitDone,
 		"10.0.0.0/255.0.0.0": exitError, "10.0.0.0/33": exitError, "10.0/8": exitError, "::ffff:10.0.0.0/104": exitError,

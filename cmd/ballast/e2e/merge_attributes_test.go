@@ -59,7 +59,7 @@ var unmerged = map[string]string{
 	"cluster.*":          "it says how to reach and treat the cluster; a review shows the block",
 	"journal.*":          "it says where runs are recorded; a review shows the block",
 	"apply.*":            "each run reads it from its own commit; a review shows the block",
-	"policy.*":           "it only judges plans; a review shows the block, and the topics that fail it",
+	"policy.*":           "it only evaluates plans; a review shows the block, and the topics that fail it",
 	"ignore_warning.*":   "it only hides warnings; a review shows the block",
 	"team.topics":        "it only says who can declare a name; a review shows the block",
 	"unmanaged.expected": "only drift and import read it",

@@ -31,13 +31,13 @@ func Run(ctx context.Context, c *checker.Checker, o apply.Options) (apply.Result
 	return run(ctx, c.Begin(options), o)
 }
 
-// Cancel calls apply.Cancel under a checker, which judges its writes but not its result.
+// Cancel calls apply.Cancel under a checker, which evaluates its writes but not its result.
 func Cancel(ctx context.Context, c *checker.Checker, env apply.Env, all bool) (apply.CancelResult, error) {
 	defer c.Begin(checker.RunOptions{Journal: env.Journal.Name(), Recovery: true}).End(checker.Killed)
 	return apply.Cancel(ctx, env, all)
 }
 
-// Pause calls apply.Pause under a checker, which judges its writes but not its result.
+// Pause calls apply.Pause under a checker, which evaluates its writes but not its result.
 func Pause(ctx context.Context, c *checker.Checker, env apply.Env, length time.Duration) (apply.PauseResult, error) {
 	defer c.Begin(checker.RunOptions{Journal: env.Journal.Name(), Recovery: true}).End(checker.Killed)
 	result, err := apply.Pause(ctx, env, length, "")

@@ -63,7 +63,7 @@ func Make(seen Observation, o Options) (*Report, error) {
 		return nil, err
 	}
 	c := checker{Observation: seen, brokers: all, stopping: stopping, accept: o.Accept, hosted: d.Cluster.Hosted}
-	reasons, warnings := c.judge(d, o, unread)
+	reasons, warnings := c.evaluate(d, o, unread)
 	general := generalDiagnostics(d, seen.Snapshot)
 	if c.restartDropsDefaults() {
 		isAboutThreads := func(d diag.Diagnostic) bool { return d.Code == findings.RestartDropsDefaults }
@@ -84,9 +84,9 @@ func Make(seen Observation, o Options) (*Report, error) {
 	return r, nil
 }
 
-// judge applies all rules of the check. Reasons fail the check, and warnings do not. Both lists are in the order of
+// evaluate applies all rules of the check. Reasons fail the check, and warnings do not. Both lists are in the order of
 // the report.
-func (c checker) judge(d *config.Desired, o Options, unread []state.Unread) (reasons, warnings []Finding) {
+func (c checker) evaluate(d *config.Desired, o Options, unread []state.Unread) (reasons, warnings []Finding) {
 	controllerReasons, otherUnread := missingController(unread)
 	unreadReasons, unreadWarnings := c.unreadFindings(otherUnread)
 	deadReasons, deadWarnings := c.deadBrokerFindings()
@@ -104,7 +104,7 @@ func (c checker) judge(d *config.Desired, o Options, unread []state.Unread) (rea
 		c.uncheckedControllers(o),
 	)
 	if c.Snapshot.NotOffered.Replicas && len(c.stopping) > 0 {
-		// No stop can be judged without the replicas, so this is the only reason.
+		// No stop can be evaluated without the replicas, so this is the only reason.
 		const summary = "The cluster does not list its replicas, so the effect of a stop is unknown"
 		return []Finding{{Code: NotOffered, Summary: summary}}, warnings
 	}
@@ -120,7 +120,7 @@ func (c checker) judge(d *config.Desired, o Options, unread []state.Unread) (rea
 }
 
 // generalDiagnostics returns the problems that package findings sees in the cluster, as warnings for Report.Findings.
-// It leaves out brokers that are down and the health of partitions. The check judges these two itself and more
+// It leaves out brokers that are down and the health of partitions. The check evaluates these two itself and more
 // strictly, since it also knows which brokers do not respond.
 func generalDiagnostics(d *config.Desired, s *state.Snapshot) (warnings []diag.Diagnostic) {
 	for _, f := range findings.Diagnose(d, s) {
@@ -358,7 +358,7 @@ func (c checker) missingBrokers() (found []Finding) {
 	return found
 }
 
-// deadBrokerFindings judges the replicas that are still on brokers that are declared dead. They fail a check of the
+// deadBrokerFindings evaluates the replicas that are still on brokers that are declared dead. They fail a check of the
 // present health. The check of a stop only warns of them, since it fails anyway if a partition cannot survive the stop.
 func (c checker) deadBrokerFindings() (reasons, warnings []Finding) {
 	var dead []state.BrokerID
@@ -390,7 +390,7 @@ func (c checker) deadBrokerFindings() (reasons, warnings []Finding) {
 	return []Finding{f}, nil
 }
 
-// quorumFindings judges the KRaft quorum. A quorum without a majority always fails the check.
+// quorumFindings evaluates the KRaft quorum. A quorum without a majority always fails the check.
 func (c checker) quorumFindings() (reasons, warnings []Finding) {
 	noMajority := c.lostQuorum()
 	switch {
@@ -442,7 +442,7 @@ func (c checker) unreadFindings(unread []state.Unread) (needed, notNeeded []Find
 	var neededParts, otherParts []state.Unread
 	for _, u := range unread {
 		if c.isOfSilentBrokerThatStays(u) {
-			continue // The cause is the broker, which is judged as a whole. Its parts need no findings of their own.
+			continue // The cause is the broker, which is evaluated as a whole. Its parts need no findings of their own.
 		}
 		if c.needs(u) {
 			neededParts = append(neededParts, u)
@@ -535,7 +535,7 @@ func (c checker) notOffered() []Finding {
 	return []Finding{{Code: NotOffered, Summary: summary}}
 }
 
-// uncheckedControllers warns of the controllers that the check cannot judge. A snapshot file can lack the
+// uncheckedControllers warns of the controllers that the check cannot evaluate. A snapshot file can lack the
 // controllers. If a rack stops, dedicated controllers could be in it, because Kafka does not report
 // their racks.
 func (c checker) uncheckedControllers(o Options) []Finding {

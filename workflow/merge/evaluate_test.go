@@ -231,7 +231,7 @@ func TestADeletionIsBoundToTheIDOfItsTopic(t *testing.T) {
 	}
 }
 
-func TestAFactorIsJudgedPerPartition(t *testing.T) {
+func TestAFactorIsEvaluatedPerPartition(t *testing.T) {
 	const conflict = `Conflict: topic "a": replication_factor: `
 	const possiblyReverted = ", although a run that ended early has sent the new value. That value never arrived, or was reverted."
 	const pinned = `

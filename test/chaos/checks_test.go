@@ -158,7 +158,7 @@ func adviceIn(output string) string {
 	return matches[len(matches)-1][1]
 }
 
-func TestTheJudgeFindsEachMismatch(t *testing.T) {
+func TestTheCheckerFindsEachMismatch(t *testing.T) {
 	want := request{
 		topics: map[string]topicRequest{
 			"orders": {partitions: 1, factor: 2, minISR: 2, racks: []string{"r1", "r2"}, leaderRack: "r2"},
@@ -206,7 +206,7 @@ func TestTheJudgeFindsEachMismatch(t *testing.T) {
 	}
 }
 
-func TestTheJudgeChecksTheActualLeaders(t *testing.T) {
+func TestTheCheckerChecksTheActualLeaders(t *testing.T) {
 	want := request{brokers: map[int32]brokerRequest{3: {demoted: true}}}
 	for name, c := range map[string]struct {
 		leader     int32

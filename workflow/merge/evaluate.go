@@ -37,20 +37,20 @@ func dueKeys(changes []*change) []plans.Key {
 	return lists.Map(lists.Filter(changes, (*change).isDue), func(c *change) plans.Key { return c.Key })
 }
 
-// judge sets the verdict of each change. It judges the existence of topics first, because a topic that is
+// evaluate sets the verdict of each change. It evaluates the existence of topics first, because a topic that is
 // created gets all of its declared values without further checks. It also updates the fields Expected and Closed,
 // which the journal keeps for the next run.
-func judge(changes []*change, head *declarations, live *state.Snapshot) {
+func evaluate(changes []*change, head *declarations, live *state.Snapshot) {
 	created := map[plans.Address]bool{}
 	for _, c := range changes {
 		if c.Field == plans.FieldExists {
-			c.judge(head, live)
+			c.evaluate(head, live)
 			created[c.Address] = c.verdict == writes && c.target.explicit == plans.Present
 		}
 	}
 	for _, c := range changes {
 		if c.Field == plans.FieldExists {
-			continue // The first loop has judged it.
+			continue // The first loop has evaluated it.
 		}
 		hasValueToWrite := c.target.isDeclared() && c.Field != plans.FieldConsent
 		if created[c.Address] && hasValueToWrite {
@@ -58,14 +58,14 @@ func judge(changes []*change, head *declarations, live *state.Snapshot) {
 			// If this run fails and somebody creates the topic by hand, the next run must not overwrite their value.
 			c.expectIfNew(plans.Absent)
 		} else {
-			c.judge(head, live)
+			c.evaluate(head, live)
 		}
 	}
 	refuseRevivals(changes, head, live)
 }
 
-// judge sets the verdict of one change.
-func (c *change) judge(head *declarations, live *state.Snapshot) {
+// evaluate sets the verdict of one change.
+func (c *change) evaluate(head *declarations, live *state.Snapshot) {
 	before := c.OpenChange
 	c.compareWithCluster(head, live)
 	// Old metadata must not close a change for good, because no later job would look at it again.
@@ -89,11 +89,11 @@ func (c *change) compareWithCluster(head *declarations, live *state.Snapshot) {
 	c.verdict = done
 	switch {
 	case c.Field == plans.FieldACL:
-		c.judgeACL(head, live)
+		c.evaluateACL(head, live)
 	case isKnownValue(c.Key): // This is a plain value, such as a quota.
-		c.judgeValue(live)
+		c.evaluateValue(live)
 	case c.Field == plans.FieldAbsent:
-		c.judgeAbsentPrincipal(live)
+		c.evaluateAbsentPrincipal(live)
 	case c.stopsDrain(), c.endsDemotion(): // These removals act as drain = false and leaders = true.
 		c.verdict = writes
 	case !c.target.isDeclared(): // Any other value that is no longer declared stays as it is in the cluster.
@@ -101,17 +101,17 @@ func (c *change) compareWithCluster(head *declarations, live *state.Snapshot) {
 	case c.Field == plans.FieldConsent: // Consent has nothing to write.
 		c.verdict = done
 	case c.Key == plans.BalanceKey:
-		c.judgeBalance(live)
+		c.evaluateBalance(live)
 	case topicOf(c.Key) == "": // Keys of brokers and the throttle have no live value to compare with.
 		c.verdict = writes
 	default:
-		c.judgeTopic(head, live)
+		c.evaluateTopic(head, live)
 	}
 }
 
-// judgeBalance makes the balance wait for a stopped broker whose drain has ended. The planner would take such a broker
-// for retired if it is empty, and balance without it.
-func (c *change) judgeBalance(live *state.Snapshot) {
+// evaluateBalance makes the balance wait for a stopped broker whose drain has ended. The planner would take such a
+// broker for retired if it is empty, and balance without it.
+func (c *change) evaluateBalance(live *state.Snapshot) {
 	c.verdict = writes
 	for _, block := range c.target.brokers {
 		if isExpectedBack(block, live) {
@@ -132,13 +132,14 @@ func (c *change) endsDemotion() bool {
 	return isBrokerLeaders && c.before.explicit == off && !c.target.isDeclared()
 }
 
-func (c *change) judgeTopic(head *declarations, live *state.Snapshot) {
+func (c *change) evaluateTopic(head *declarations, live *state.Snapshot) {
 	name := topicOf(c.Key)
 	t, now := live.Topic(name), c.Read(live)
 	// The topic's existence has a single live value. So do its partition count and each config, if the topic exists.
 	// A replication factor has one value per partition, and a placement rule has none.
 	hasSingleLiveValue := now.Value != ""
-	// Only a value that the cluster stores can conflict. The cluster does not store placement rules, for example.
+	// Only a value that the cluster stores can conflict. The cluster does not store placement rules, for
+	// example.
 	setsStoredValue := c.CanConflict() && c.target.explicit != plans.Absent
 	switch {
 	case now.IsUnknown():
@@ -154,7 +155,7 @@ func (c *change) judgeTopic(head *declarations, live *state.Snapshot) {
 	case c.Field == plans.FieldReplicationFactor && live.NotOffered.Replicas:
 		c.wait("the cluster does not show the replication factor")
 	case c.Field == plans.FieldReplicationFactor:
-		c.judgeFactor(t, head.Topic(name))
+		c.evaluateFactor(t, head.Topic(name))
 	default: // Placement rules have no live value to compare with.
 		c.verdict = writes
 	}
@@ -172,7 +173,7 @@ func (c *change) deletesOtherTopic(t *state.Topic) bool {
 	return c.deletesTopic() && areIDsKnown && c.TopicID != t.ID
 }
 
-// compare judges a change whose key has a single live value. The change is done if the cluster already has
+// compare evaluates a change whose key has a single live value. The change is done if the cluster already has
 // the target, and is written if the cluster has an expected value. Otherwise it conflicts.
 func (c *change) compare(live, target plans.ExplicitValue) {
 	c.expectIfNew(live)
@@ -224,10 +225,10 @@ const (
 	partitionPossiblyReverted                             // It has 2 replicas, although a run has sent its move.
 )
 
-// judgeFactor judges a change of the replication factor for each partition separately. The partitions that are due
-// go into c.partitions. All others go into c.Closed, and no later run writes them for this change.
+// evaluateFactor evaluates a change of the replication factor for each partition separately. The partitions that are
+// due go into c.partitions. All others go into c.Closed, and no later run writes them for this change.
 // If no partition is due or conflicts, c keeps the verdict done. The argument block is the topic's declaration, or nil.
-func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
+func (c *change) evaluateFactor(t *state.Topic, block *config.Topic) {
 	var factors []plans.ExplicitValue
 	for i := range t.Partitions {
 		factors = append(factors, factorOf(&t.Partitions[i]))
@@ -240,7 +241,7 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		_, wasClosed := slices.BinarySearch(closedEarlier, p.ID)
-		v := c.judgePartition(t, p, block, wasClosed)
+		v := c.evaluatePartition(t, p, block, wasClosed)
 		idsByVerdict[v] = append(idsByVerdict[v], p.ID)
 		if v == partitionDue {
 			c.partitions = append(c.partitions, p.ID)
@@ -258,9 +259,9 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 	}
 }
 
-// judgePartition returns the verdict of one partition for a change of the replication factor. wasClosed says whether
+// evaluatePartition returns the verdict of one partition for a change of the replication factor. wasClosed says whether
 // an earlier run has put the partition into c.Closed.
-func (c *change) judgePartition(
+func (c *change) evaluatePartition(
 	t *state.Topic, p *state.Partition, block *config.Topic, wasClosed bool,
 ) partitionVerdict {
 	if isPinned := block != nil && block.Replicas.Pin[p.ID] != nil; isPinned {
@@ -320,7 +321,7 @@ func describeFactors(t *state.Topic, partitions []int32) string {
 	}), " and ")
 }
 
-func (c *change) judgeACL(head *declarations, live *state.Snapshot) {
+func (c *change) evaluateACL(head *declarations, live *state.Snapshot) {
 	now := plans.ReadACL(live, c.acl())
 	switch {
 	case now.IsUnknown():
@@ -328,12 +329,12 @@ func (c *change) judgeACL(head *declarations, live *state.Snapshot) {
 	case c.target.isDeclared():
 		c.compare(now.Value, plans.Present)
 	default:
-		c.judgeRevocation(now.Value, head, live)
+		c.evaluateRevocation(now.Value, head, live)
 	}
 }
 
-// judgeRevocation judges the change of an ACL that is no longer declared. now is plans.Present or plans.Absent.
-func (c *change) judgeRevocation(now plans.ExplicitValue, head *declarations, live *state.Snapshot) {
+// evaluateRevocation evaluates the change of an ACL that is no longer declared. now is plans.Present or plans.Absent.
+func (c *change) evaluateRevocation(now plans.ExplicitValue, head *declarations, live *state.Snapshot) {
 	switch {
 	case now == plans.Absent && c.hasLeftImpliedACLs(live.Access):
 		c.verdict = writes
