@@ -40,9 +40,9 @@ func (s *soak) expectSameVerdict(res apply.Result) {
 	assert.Equal(s, len(ofDrift) == 0, res.Exit == apply.ExitDone, "exit %d, and drift finds %v", res.Exit, ofDrift)
 }
 
-// drainWithObstacle drains a broker of the converged cluster, so that something remains. Either a pin keeps a topic
+// blockedDrain drains a broker of the converged cluster, so that something remains. Either a pin keeps a topic
 // there, or another tool moves a partition back.
-func (s *soak) drainWithObstacle() {
+func (s *soak) blockedDrain() {
 	if len(s.Snapshot().Topics) == 0 || s.hasLostADisk() {
 		return
 	}

@@ -44,9 +44,9 @@ func SingleReplicas(d *config.Desired, s *state.Snapshot) []Finding {
 			sentenceIf(slices.Contains(topics, "__consumer_offsets"),
 				"That stops consumer groups on all topics, and can stop ballast's lock.")),
 	}
-	for _, alike := range lists.GroupBy(topics, func(name string) string { return obstacleToFactor(d, name, factor) }) {
-		if obstacle := obstacleToFactor(d, alike[0], factor); obstacle != "" {
-			f.Detail += fmt.Sprintf("\nFor %s, %s.", fewNames(alike), obstacle)
+	for _, alike := range lists.GroupBy(topics, func(name string) string { return whyFactorCannotRise(d, name, factor) }) {
+		if reason := whyFactorCannotRise(d, alike[0], factor); reason != "" {
+			f.Detail += fmt.Sprintf("\nFor %s, %s.", fewNames(alike), reason)
 			continue
 		}
 		block, command := factorForUndeclared(d, "replicated", alike, factor)
@@ -97,9 +97,9 @@ func skippedWithOneReplica(d *config.Desired, s *state.Snapshot) (names []string
 	return names
 }
 
-// obstacleToFactor says what to do if a new defaults block cannot give an undeclared topic a replication factor.
+// whyFactorCannotRise says what to do if a new defaults block cannot give an undeclared topic a replication factor.
 // Otherwise it returns "".
-func obstacleToFactor(d *config.Desired, topic string, factor int) string {
+func whyFactorCannotRise(d *config.Desired, topic string, factor int) string {
 	switch rules, _ := d.UndeclaredRules(topic); {
 	case wildcard.MatchAny(d.Unmanaged.Exclude, topic):
 		return "first remove the entry in unmanaged.exclude"

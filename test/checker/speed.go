@@ -112,11 +112,11 @@ func (r *Run) checkEstimate(v sandbox.View, followers []sandbox.Follower) error 
 	if !r.isTimed() || r.slowed {
 		return nil
 	}
-	isObstacle := func(f sandbox.Follower) bool { return !f.Fetches || !f.InFlight || !r.checker.moving[f.TopicPartition] }
+	isBlocking := func(f sandbox.Follower) bool { return !f.Fetches || !f.InFlight || !r.checker.moving[f.TopicPartition] }
 	r.slowed = !v.LastFault().Before(r.approved) ||
 		v.LinkDelay() > harmlessDelay ||
 		v.Hindered() ||
-		slices.ContainsFunc(followers, isObstacle)
+		slices.ContainsFunc(followers, isBlocking)
 	r.slowed = r.slowed || v.MetadataLag() > harmlessLag
 	estimate := time.Duration(r.plan.Estimate.Seconds) * time.Second
 	took := v.Now().Sub(r.approved)

@@ -147,7 +147,7 @@ const (
 
 // applyRules adds or replaces the allow and deny blocks in the text of a principal block. Its results are those of
 // applyTo.
-func (e edit) applyRules(text string, principal *hclsyntax.Block) (edited string, obstacle *hclsyntax.Attribute) {
+func (e edit) applyRules(text string, principal *hclsyntax.Block) (edited string, cause *hclsyntax.Attribute) {
 	rules := rulesOf(e.rules)
 	if e.path == addedRules {
 		return appendRules(text, rules), nil
@@ -161,11 +161,11 @@ func (e edit) applyRules(text string, principal *hclsyntax.Block) (edited string
 //   - An old block is removed if no such rule is similar to it.
 //   - The rules that are left over become new blocks at the end.
 //
-// If an old block has an expression, the edit is not possible. The obstacle is then the "resources" attribute of that
+// If an old block has an expression, the edit is not possible. The cause is then the "resources" attribute of that
 // block, which every allow and deny block has.
 func replaceRules(
 	text string, principal *hclsyntax.Block, rules []aclRule,
-) (edited string, obstacle *hclsyntax.Attribute) {
+) (edited string, cause *hclsyntax.Attribute) {
 	unwritten := slices.Clone(rules)
 	// Go backwards, so that an edit does not shift the offsets of the blocks that are still to do.
 	for _, old := range slices.Backward(principal.Body.Blocks) {
@@ -211,7 +211,7 @@ func rewriteAsRule(text string, b *hclsyntax.Block, rule aclRule) string {
 		if change.removes() && b.Body.Attributes[change.path] == nil {
 			continue // There is nothing to remove, and applyTo would add a line such as hosts = null.
 		}
-		blockText, _ = change.applyTo(blockText) // There is no obstacle, because b has only literals.
+		blockText, _ = change.applyTo(blockText) // There is no cause, because b has only literals.
 	}
 	return text[:start] + blockText + text[end:]
 }

@@ -236,12 +236,12 @@ var emptyBody = regexp.MustCompile(`^([^{]*)\{\s+\}`)
 func (d *draft) editedText(b *block, edits []edit) string {
 	text := b.text
 	for _, e := range edits {
-		edited, obstacle := e.applyTo(text)
-		if obstacle == nil {
+		edited, cause := e.applyTo(text)
+		if cause == nil {
 			text = edited
 			continue
 		}
-		d.declineEdit(d.warningSource(b, e, obstacle), e)
+		d.declineEdit(d.warningSource(b, e, cause), e)
 	}
 	if text != b.text {
 		text = emptyBody.ReplaceAllString(text, "$1{}")
@@ -249,15 +249,15 @@ func (d *draft) editedText(b *block, edits []edit) string {
 	return text
 }
 
-// warningSource returns the line for the warning that an edit of b is not possible. The obstacle is the attribute that
+// warningSource returns the line for the warning that an edit of b is not possible. The cause is the attribute that
 // prevents the edit, such as for_each.
-func (d *draft) warningSource(b *block, e edit, obstacle *hclsyntax.Attribute) diag.Source {
+func (d *draft) warningSource(b *block, e edit, cause *hclsyntax.Attribute) diag.Source {
 	if isInBody := d.blockAt(e.at) == b && e.at != b.source(); isInBody {
 		return e.at // The block itself declares the current value in this line, so the user must edit this line.
 	}
-	// The obstacle was parsed from the block's text alone, so its range is not a position in the file. Take the
+	// The cause was parsed from the block's text alone, so its range is not a position in the file. Take the
 	// position from the same attribute in b.
-	if inFile := b.Body.Attributes[obstacle.Name]; inFile != nil {
+	if inFile := b.Body.Attributes[cause.Name]; inFile != nil {
 		return diag.Source{File: b.file(), Line: inFile.SrcRange.Start.Line}
 	}
 	return e.at

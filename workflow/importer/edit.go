@@ -73,7 +73,7 @@ func parseBlock(text string) *hclsyntax.Block {
 
 // applyTo returns the text of one block after the edit. If the edit is not possible, it returns the attribute
 // that prevents it, such as for_each or an attribute whose value is an expression.
-func (e edit) applyTo(text string) (edited string, obstacle *hclsyntax.Attribute) {
+func (e edit) applyTo(text string) (edited string, cause *hclsyntax.Attribute) {
 	block := parseBlock(text)
 	attributes := block.Body.Attributes
 	group, name, _ := strings.Cut(e.path, ".")
@@ -100,7 +100,7 @@ func (e edit) applyTo(text string) (edited string, obstacle *hclsyntax.Attribute
 // setConfig carries out the edit of a config for applyTo. Most configs are entries of the map config = { ... }.
 func (e edit) setConfig(
 	text string, block *hclsyntax.Block, key string,
-) (edited string, obstacle *hclsyntax.Attribute) {
+) (edited string, cause *hclsyntax.Attribute) {
 	if e.usesMinISRAttribute(block, key) {
 		return e.setAttribute(text, block, "min_insync_replicas")
 	}
@@ -161,8 +161,8 @@ func findEntry(configs hclsyntax.Expression, key string) (entry *hclsyntax.Objec
 
 // isPossibleIn reports whether nothing in the text of a block prevents the edit.
 func (e edit) isPossibleIn(text string) bool {
-	_, obstacle := e.applyTo(text)
-	return obstacle == nil
+	_, cause := e.applyTo(text)
+	return cause == nil
 }
 
 // applyToOverride carries out an edit of an "on" block for applyTo. An override is an assignment in such a block.
@@ -177,7 +177,7 @@ func (e edit) isPossibleIn(text string) bool {
 //
 // The last two rows mean that turning a value off can take two rounds of the import. The first round removes the
 // override. If the cluster then inherits a value, the second round finds that difference and writes the null.
-func (e edit) applyToOverride(text string, block *hclsyntax.Block) (edited string, obstacle *hclsyntax.Attribute) {
+func (e edit) applyToOverride(text string, block *hclsyntax.Block) (edited string, cause *hclsyntax.Attribute) {
 	if e.outerBlockHasValue(text) {
 		if withoutOverride, wasRemoved := e.removeOverride(text, block); wasRemoved {
 			return withoutOverride, nil
@@ -198,15 +198,15 @@ func (e edit) plainEdit(value cty.Value) edit {
 // outerBlockHasValue reports whether a block has the edit's value outside of its "on" blocks. That is so if writing
 // the value there would change nothing.
 func (e edit) outerBlockHasValue(text string) bool {
-	edited, obstacle := e.plainEdit(e.value).applyTo(text)
-	return obstacle == nil && edited == text
+	edited, cause := e.plainEdit(e.value).applyTo(text)
+	return cause == nil && edited == text
 }
 
 // removeOverride removes the edit's attribute from the "on" block of e.onCluster. It fails if that block lacks the
-// attribute, or if an obstacle prevents the removal.
+// attribute, or if a cause prevents the removal.
 func (e edit) removeOverride(text string, block *hclsyntax.Block) (edited string, wasRemoved bool) {
-	edited, obstacle := e.plainEdit(null).applyWithin(text, block, "on", e.onCluster)
-	if obstacle != nil {
+	edited, cause := e.plainEdit(null).applyWithin(text, block, "on", e.onCluster)
+	if cause != nil {
 		return "", false
 	}
 	// An edit to null has two possible results. If the override existed, it is gone, and the text is shorter.
@@ -221,15 +221,15 @@ func (e edit) removeOverride(text string, block *hclsyntax.Block) (edited string
 // removes it if the edit leaves it without values and comments.
 func (e edit) applyWithin(
 	text string, outer *hclsyntax.Block, kind string, labels ...string,
-) (edited string, obstacle *hclsyntax.Attribute) {
+) (edited string, cause *hclsyntax.Attribute) {
 	existing := innerBlock(outer, kind, labels...)
 	if existing == nil {
 		return addInnerBlock(text, outer, kind, e.newBlockText(kind, labels)), nil
 	}
 	start, end := existing.Range().Start.Byte, existing.Range().End.Byte
-	edited, obstacle = e.applyTo(text[start:end])
-	if obstacle != nil {
-		return "", obstacle
+	edited, cause = e.applyTo(text[start:end])
+	if cause != nil {
+		return "", cause
 	}
 	commentAfter := trailingComment.FindString(text[end:])
 	if emptyBlock.MatchString(edited) && commentsIn(edited+commentAfter) == "" {
@@ -283,7 +283,7 @@ func innerBlock(outer *hclsyntax.Block, kind string, labels ...string) *hclsynta
 // setAttribute rewrites or removes an existing attribute. It adds a missing attribute, even if the value is null.
 func (e edit) setAttribute(
 	text string, block *hclsyntax.Block, name string,
-) (edited string, obstacle *hclsyntax.Attribute) {
+) (edited string, cause *hclsyntax.Attribute) {
 	a := block.Body.Attributes[name]
 	if a == nil && name == "clusters" {
 		return insertFirst(text, block, name+" = "+hclfile.ValueText(e.value)), nil
@@ -333,7 +333,7 @@ func (e edit) removes() bool { return e.value.IsNull() && !e.inherited }
 // replace rewrites or removes the assignment NAME = VALUE. Comments inside it stay.
 func (e edit) replace(
 	text string, name hcl.Range, value hclsyntax.Expression,
-) (edited string, obstacle *hclsyntax.Attribute) {
+) (edited string, cause *hclsyntax.Attribute) {
 	start, end := value.Range().Start.Byte, value.Range().End.Byte
 	list, isList := value.(*hclsyntax.TupleConsExpr)
 	switch {

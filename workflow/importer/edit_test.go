@@ -127,10 +127,10 @@ func TestEditsKeepTheLayoutOfABlock(t *testing.T) {
 		{name: "replaced ACLs are removed", edit: edit{path: replacedRules, rules: rule}, before: oldRule, want: newRule},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			edited, obstacle := c.edit.applyTo("block {\n" + c.before + "}")
+			edited, cause := c.edit.applyTo("block {\n" + c.before + "}")
 			got, _ := hclfile.Format("main.hcl", []byte(edited))
 			want := "block {\n" + c.want + "}\n"
-			assert.Nil(t, obstacle)
+			assert.Nil(t, cause)
 			assert.Equal(t, want, string(got))
 		})
 	}
@@ -192,8 +192,8 @@ func checkCommentsStay(t *testing.T, body string, edits []edit) {
 				continue
 			}
 			for _, e := range edits {
-				got, obstacle := e.applyTo(text)
-				require.Nil(t, obstacle, "%s, %q\n%s", e.path, e.onCluster, text)
+				got, cause := e.applyTo(text)
+				require.Nil(t, cause, "%s, %q\n%s", e.path, e.onCluster, text)
 				require.True(t, isValid(got), "%s, %q: %s", e.path, e.onCluster, got)
 				require.Contains(t, got, strings.TrimSpace(comment), "%s, %q", e.path, e.onCluster)
 			}

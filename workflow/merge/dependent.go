@@ -90,9 +90,9 @@ func (m *Merge) withDependentRules(
 	if len(keys) == 0 {
 		return changes, left
 	}
-	obstacle := m.obstacleToRules(changes, base, head)
+	reason := m.whyRulesAreLeftOut(changes, base, head)
 	var reasons map[plans.Key]string
-	if obstacle == "" {
+	if reason == "" {
 		keys = m.rulesMetBefore(keys, byKey, base)
 		reasons = whyRulesCannotFinish(keys, changes, head, makePlan)
 	}
@@ -101,7 +101,7 @@ func (m *Merge) withDependentRules(
 	}
 	for _, key := range keys {
 		isPlannedAnyway := isPending(key) || isPending(plans.Key{Address: key.Address, Field: plans.FieldReplicas})
-		switch why := cmp.Or(obstacle, reasons[key]); {
+		switch why := cmp.Or(reason, reasons[key]); {
 		case why == "":
 			if !isPending(key) {
 				byKey[key] = newChange(journal.OpenChange{Key: key, Opened: m.Now.UTC()}, base, head)
@@ -174,9 +174,9 @@ func (m *Merge) healthyCluster(d *config.Desired) *state.Snapshot {
 	return healthy
 }
 
-// obstacleToRules says why the job takes up no dependent rule at all, or returns "". Their copies must not delay a
+// whyRulesAreLeftOut says why the job takes up no dependent rule at all, or returns "". Their copies must not delay a
 // drain or a repair, or restart what somebody has cancelled.
-func (m *Merge) obstacleToRules(changes []*change, base, head *declarations) string {
+func (m *Merge) whyRulesAreLeftOut(changes []*change, base, head *declarations) string {
 	records := slices.Concat(m.Cursor.Open, lists.Map(changes, func(c *change) journal.OpenChange { return c.OpenChange }))
 	for _, open := range records {
 		work := map[plans.Field]string{plans.FieldDrain: "drain", plans.FieldDead: "repair"}[open.Field]

@@ -113,7 +113,7 @@ func (w *window) choose(candidates []*move) []*move {
 	}
 	chosenIndexes := w.schedule.Start(lists.Map(candidates, func(m *move) *schedule.Move { return &m.remaining }))
 
-	outOfTime := len(chosenIndexes) == 0 && w.deadlineIsOnlyObstacle()
+	outOfTime := len(chosenIndexes) == 0 && w.waitsOnlyForDeadline()
 	for _, m := range candidates {
 		w.noteTimeLeft(m, outOfTime)
 	}
@@ -147,11 +147,11 @@ func (w *window) sortedForDeadline(candidates []*move) []*move {
 	})
 }
 
-// deadlineIsOnlyObstacle reports whether -max-duration is the only thing that can keep a move from starting now.
+// waitsOnlyForDeadline reports whether -max-duration is the only thing that can keep a move from starting now.
 //
 // The schedule does not say why it holds a move back. There are two other reasons: running moves take up the places,
 // or no more leaders can change in this interval. Both pass with time, so the move could still start later in the run.
-func (w *window) deadlineIsOnlyObstacle() bool {
+func (w *window) waitsOnlyForDeadline() bool {
 	allBrokersAreIdle := len(w.busyBrokers) == 0
 	leadersCanChange := w.schedule.LeaderChanges > 0
 	return w.hasDeadline() && allBrokersAreIdle && leadersCanChange

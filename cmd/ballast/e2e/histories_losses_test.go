@@ -143,10 +143,10 @@ func (h *lossHistory) play() {
 		{newDefaultPolicy, ofTopic, newDefaultPolicy, newDefault},
 	}
 	skipJob := func() {}
-	obstacles := []func(){skipJob, h.refuseJob, h.setDefaultByHand, h.setDefaultByHand, func() { h.runJob() }}
+	complications := []func(){skipJob, h.refuseJob, h.setDefaultByHand, h.setDefaultByHand, func() { h.runJob() }}
 	for _, edit := range stories[h.IntN(len(stories))] {
 		if h.propose(edit) {
-			obstacles[h.IntN(len(obstacles))]()
+			complications[h.IntN(len(complications))]()
 		}
 	}
 	h.addAskedConsents()

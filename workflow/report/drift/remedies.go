@@ -171,7 +171,7 @@ func (r *Report) safeToUndo(items []*Item, planOf func([]string) *plans.Plan) (s
 	for attempt := 0; attempt < maxUndoPlans && len(left) > 0 && !isSafe; attempt++ {
 		p := planOf(targetsOf(left))
 		wasRefused = wasRefused || slices.ContainsFunc(p.Diagnostics, isRefusal)
-		if left, isSafe = r.withoutObstacles(left, p); isSafe {
+		if left, isSafe = r.undoableItems(left, p); isSafe {
 			safe = left
 		}
 	}
@@ -185,7 +185,7 @@ func (r *Report) safeToUndo(items []*Item, planOf func([]string) *plans.Plan) (s
 		more := slices.Concat(safe, groups[i])
 		// A trial must not record its errors and losses, so it works on copies.
 		trial, copies := Report{Brokers: r.Brokers}, lists.Map(more, func(item *Item) *Item { return new(*item) })
-		if _, isSafe := trial.withoutObstacles(copies, planOf(targetsOf(more))); isSafe {
+		if _, isSafe := trial.undoableItems(copies, planOf(targetsOf(more))); isSafe {
 			safe = more
 		} else if half := len(groups[i]) / 2; half > 0 {
 			groups = append(groups, groups[i][:half], groups[i][half:])
@@ -221,9 +221,9 @@ func targetsOf(items []*Item) (targets []string) {
 	return lists.SortedUnique(targets)
 }
 
-// withoutObstacles returns the items that their plan p undoes without a loss or an error. isSafe is true if these are
+// undoableItems returns the items that their plan p undoes without a loss or an error. isSafe is true if these are
 // all. It records each loss in its item, and each error as a warning. If no item is to blame for one, none is left.
-func (r *Report) withoutObstacles(items []*Item, p *plans.Plan) (left []*Item, isSafe bool) {
+func (r *Report) undoableItems(items []*Item, p *plans.Plan) (left []*Item, isSafe bool) {
 	losses := map[string]string{}
 	for e := range p.Edits() {
 		if loss := lossOf(&e); loss != "" {

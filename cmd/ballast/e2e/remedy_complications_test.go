@@ -14,16 +14,16 @@ import (
 	"ballast/state/sandbox"
 )
 
-// obstacle is a situation that can keep the command of a remedy from working.
-type obstacle struct {
+// complication is a situation that can keep the command of a remedy from working.
+type complication struct {
 	name string
-	// wait is how a remedy says that the obstacle must end first.
+	// wait is how a remedy says that the complication must end first.
 	wait string
-	// begin skips the test if its setup does not allow the obstacle.
+	// begin skips the test if its setup does not allow the complication.
 	begin func(*remote) (end func())
 }
 
-var obstacles = []obstacle{
+var complications = []complication{
 	{"paused", "Wait for the end of the pause", whilePaused},
 	{"locked", "Wait for the run that holds the lock", whileLocked},
 	{"journal down", "Wait for the journal", whileJournalIsDown},
