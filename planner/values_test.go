@@ -162,8 +162,8 @@ func TestDefaultsThatKafkaWouldRefuseFailThePlan(t *testing.T) {
 	const minISR = `"min.insync.replicas" = 2, `
 	for _, test := range []struct {
 		entries string
-		// trial is the response of the brokers to a trial, and refusal is a part of the one expected error.
-		trial, refusal string
+		// dry run is the response of the brokers to a dry run, and refusal is a part of the one expected error.
+		dryRun, refusal string
 	}{
 		{entries: `"min.insync.replicas" = 1`},
 		{entries: `"num.io.threads" = 8`, refusal: "min.insync.replicas cannot be reset"},
@@ -173,13 +173,13 @@ func TestDefaultsThatKafkaWouldRefuseFailThePlan(t *testing.T) {
 		{entries: minISR + `"num.io.threads" = 3`, refusal: "from 4 to 16"},
 		{entries: minISR + `"num.network.threads" = 50`},
 		{entries: minISR + `"max.connections" = 1000`},
-		{entries: minISR + `"num.io.threads" = 9`, trial: "POLICY_VIOLATION", refusal: "POLICY_VIOLATION"},
-		{entries: minISR + `"num.io.threads" = 17`, trial: "INVALID_CONFIG", refusal: "from 4 to 16"},
+		{entries: minISR + `"num.io.threads" = 9`, dryRun: "POLICY_VIOLATION", refusal: "POLICY_VIOLATION"},
+		{entries: minISR + `"num.io.threads" = 17`, dryRun: "INVALID_CONFIG", refusal: "from 4 to 16"},
 	} {
 		t.Run(test.entries, func(t *testing.T) {
 			s := withPlainValues(given.Cluster(1, 0), "min.insync.replicas", "2", "num.io.threads", "8", "max.connections", "10",
 				"log.segment.bytes", "5000000")
-			o := planner.Options{RefusedValues: map[state.Entity]string{brokerDefaults: test.trial}}
+			o := planner.Options{RefusedValues: map[state.Entity]string{brokerDefaults: test.dryRun}}
 			p := planner.Make(loadHCL(t, defaultsBlock(test.entries, false)), s, o)
 			if test.refusal == "" {
 				noErrors(t, p)

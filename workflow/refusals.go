@@ -32,12 +32,12 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 	if seen.client == nil || seen.options.WhatIf {
 		return nil, nil
 	}
-	refusals, firstTrialErr := seen.client.Refusals(ctx, trialOf(p))
+	refusals, firstDryRunErr := seen.client.Refusals(ctx, dryRunOf(p))
 	// Ignore temporary refusals, such as that of a new partition on a broker that is down.
 	maps.DeleteFunc(refusals, func(topic string, err error) bool {
 		return errors.Is(err, kerr.InvalidReplicaAssignment) && isRefusalTemporary(seen.snapshot, p.ChangeOf(topic))
 	})
-	onlyAssignmentRefused, secondTrialErr := seen.acceptedWithoutAssignments(ctx, p, refusals)
+	onlyAssignmentRefused, secondDryRunErr := seen.acceptedWithoutAssignments(ctx, p, refusals)
 	reasons := map[string]error{}
 	for topic, refusal := range refusals {
 		advice, remedies := refusalAdvice(refusal, p.ChangeOf(topic), onlyAssignmentRefused[topic])
@@ -46,20 +46,20 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 		}
 		reasons[topic] = diag.WithRemedies(fmt.Errorf("%s\n%s", phrase.Safe(refusal.Error()), advice), remedies...)
 	}
-	return reasons, cmp.Or(firstTrialErr, secondTrialErr)
+	return reasons, cmp.Or(firstDryRunErr, secondDryRunErr)
 }
 
-// acceptedWithoutAssignments repeats the trial of a plan, but lets the cluster choose the brokers of new partitions.
+// acceptedWithoutAssignments repeats the dry run of a plan, but lets the cluster choose the brokers of new partitions.
 // It reports for each refused topic whether the refusal is then gone. If so, the cluster probably places replicas
 // itself, and refuses only ballast's choice of brokers. It fails if a request gets no response.
 func (seen observation) acceptedWithoutAssignments(
 	ctx context.Context, p *plans.Plan, refusals map[string]error,
 ) (map[string]bool, error) {
-	// The plan of a hosted cluster has no assignments, so a second trial would equal the first.
+	// The plan of a hosted cluster has no assignments, so a second dry run would equal the first.
 	if len(refusals) == 0 || p.Hosted() {
 		return nil, nil
 	}
-	stillRefused, err := seen.client.Refusals(ctx, trialWithoutAssignments(p))
+	stillRefused, err := seen.client.Refusals(ctx, dryRunWithoutAssignments(p))
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func (seen observation) refusedPlaceholders(ctx context.Context, p *plans.Plan) 
 	}
 	nameFor := func(id state.BrokerID) string { return fmt.Sprintf("ballast-validate-broker-%d", id) }
 	dead := state.Without(p.DrainedBrokers(), seen.snapshot.LiveBrokers())
-	refusals, _ := seen.client.Refusals(ctx, kafka.Trial{Topics: lists.Map(dead, func(id state.BrokerID) state.NewTopic {
+	refusals, _ := seen.client.Refusals(ctx, kafka.DryRun{Topics: lists.Map(dead, func(id state.BrokerID) state.NewTopic {
 		list := []state.BrokerID{seen.snapshot.Brokers[i].ID, id} // Kafka refuses a list without a live broker.
 		return state.NewTopic{Name: nameFor(id), Assignments: [][]state.BrokerID{list}}
 	})}) // Without a response, the run meets the refusal, and asks for a new plan.
@@ -160,34 +160,34 @@ func keepOverrideRemedies(change *plans.Change) []diag.Remedy {
 	return nil
 }
 
-// trialOf returns the requests of a plan that brokers can validate without carrying them out.
-func trialOf(p *plans.Plan) (trial kafka.Trial) {
+// dryRunOf returns the requests of a plan that brokers can validate without carrying them out.
+func dryRunOf(p *plans.Plan) (dryRun kafka.DryRun) {
 	for i := range p.Changes {
 		change := &p.Changes[i]
 		if change.Action == plans.Create {
-			trial.Topics = append(trial.Topics, creationOf(change))
+			dryRun.Topics = append(dryRun.Topics, creationOf(change))
 		}
 		if n := change.Partitions; change.Action == plans.Update && n != nil {
 			add := state.NewPartitions{Topic: change.Topic, Count: int32(n.After), Assignments: newReplicaLists(change)}
-			trial.Partitions = append(trial.Partitions, add)
+			dryRun.Partitions = append(dryRun.Partitions, add)
 		}
 		if change.Action == plans.Update && len(change.Config) > 0 {
-			trial.Configs = append(trial.Configs, alterationOf(change))
+			dryRun.Configs = append(dryRun.Configs, alterationOf(change))
 		}
 	}
-	return trial
+	return dryRun
 }
 
-// trialWithoutAssignments is like trialOf, but leaves the choice of brokers to the cluster.
-func trialWithoutAssignments(p *plans.Plan) kafka.Trial {
-	trial := trialOf(p)
-	for i := range trial.Topics {
-		trial.Topics[i].Assignments = nil
+// dryRunWithoutAssignments is like dryRunOf, but leaves the choice of brokers to the cluster.
+func dryRunWithoutAssignments(p *plans.Plan) kafka.DryRun {
+	dryRun := dryRunOf(p)
+	for i := range dryRun.Topics {
+		dryRun.Topics[i].Assignments = nil
 	}
-	for i := range trial.Partitions {
-		trial.Partitions[i].Assignments = nil
+	for i := range dryRun.Partitions {
+		dryRun.Partitions[i].Assignments = nil
 	}
-	return trial
+	return dryRun
 }
 
 // newReplicaLists returns the replica list of each partition that a change adds.

@@ -126,7 +126,7 @@ func TestALeftoverConfigIsNotBlamedOnTheBlock(t *testing.T) {
 	}
 }
 
-func TestASecondTrialWithoutAResponseDoesNotCountAsAccepted(t *testing.T) {
+func TestASecondDryRunWithoutAResponseDoesNotCountAsAccepted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ws := workspaceOf(t, `topic "a" { partitions = 2 }`)
 		box, key := useCluster(t, ws, snapshotOf("a")), kmsg.CreatePartitions.Int16()

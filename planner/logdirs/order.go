@@ -70,7 +70,7 @@ func (b *Broker) WaitsForSpace() bool {
 // and the log dirs that Place and Balance have chosen. The problem includes bin packing, so the search can miss a
 // solution. If it finds none, it sets BlockedBy of the moves that do not fit in the given order.
 func Order(moves []*Move) {
-	t := bestTrial(moves)
+	t := bestSimulation(moves)
 	for i, m := range t.started {
 		m.Turn = i + 1
 	}
@@ -84,13 +84,13 @@ func Order(moves []*Move) {
 	}
 }
 
-// bestTrial tries three ways to choose the log dirs, and returns the first trial in which all moves fit:
+// bestSimulation tries three ways to choose the log dirs, and returns the first simulation in which all moves fit:
 //  1. Each copy goes to its planned log dir.
 //  2. A copy that does not fit into its planned log dir takes any other.
 //  3. Each copy goes to the log dir that packTightly chooses.
 //
-// If all three fail, it returns the trial of the second way in which the moves have their given order.
-func bestTrial(moves []*Move) *trial {
+// If all three fail, it returns the simulation of the second way in which the moves have their given order.
+func bestSimulation(moves []*Move) *simulation {
 	planned := func(r *Replica) *Dir { return r.To }
 	if inPlannedDirs, found := search(moves, planned, waitForPreferred); found {
 		return inPlannedDirs
@@ -114,15 +114,15 @@ const (
 )
 
 // search looks for an order in which all moves fit. It tries the given order first, and sorts the moves again after
-// each failure. If no order succeeds, it returns the trial with the given order.
-func search(moves []*Move, preferred func(*Replica) *Dir, fallback dirFallback) (t *trial, found bool) {
-	const maxTrials = 8
-	var first *trial
+// each failure. If no order succeeds, it returns the simulation with the given order.
+func search(moves []*Move, preferred func(*Replica) *Dir, fallback dirFallback) (t *simulation, found bool) {
+	const maxSimulations = 8
+	var first *simulation
 	moves = slices.Clone(moves)
-	// timesInTheWay counts, for each move, the failed trials in which it may have taken the space of another move.
+	// timesInTheWay counts, for each move, the failed simulations in which it may have taken the space of another move.
 	timesInTheWay := map[*Move]int{}
-	for range maxTrials {
-		t = &trial{preferred: preferred, fallback: fallback}
+	for range maxSimulations {
+		t = &simulation{preferred: preferred, fallback: fallback}
 		if allFit := t.run(moves); allFit {
 			return t, true
 		}
@@ -147,7 +147,7 @@ func search(moves []*Move, preferred func(*Replica) *Dir, fallback dirFallback) 
 }
 
 // competesWithWaiting reports whether a move copies to a broker on which some move still waits for space.
-func (t *trial) competesWithWaiting(m *Move) bool {
+func (t *simulation) competesWithWaiting(m *Move) bool {
 	return slices.ContainsFunc(m.Copies, func(c Copy) bool { return len(t.waiting[c.Broker]) > 0 })
 }
 
@@ -176,8 +176,8 @@ func packTightly(waiting map[*Broker][]*Move) func(*Replica) *Dir {
 //   - The moves from other log dirs run after those copies. DropMovesWithoutSpace drops them if they no longer fit.
 func (d *Dir) freeForPacking() int64 { return d.FreeForCopies() + d.received }
 
-// trial simulates the moves in one order, one move at a time.
-type trial struct {
+// simulation simulates the moves in one order, one move at a time.
+type simulation struct {
 	// preferred returns the log dir for a copy, or nil if any will do.
 	preferred func(*Replica) *Dir
 	fallback  dirFallback
@@ -190,12 +190,12 @@ type trial struct {
 	growth map[*Dir]int64
 	// waiting has the moves that lack space on each broker. A move is listed only under the first broker on which it
 	// lacks space. A broker whose list has become empty stays in the map, so that packTightly still finds it.
-	// The moves that still wait when the trial ends are blocked.
+	// The moves that still wait when the simulation ends are blocked.
 	waiting map[*Broker][]*Move
 }
 
 // run reports whether all moves fit.
-func (t *trial) run(moves []*Move) bool {
+func (t *simulation) run(moves []*Move) bool {
 	t.chosen, t.growth, t.waiting = map[*Replica]*Dir{}, map[*Dir]int64{}, map[*Broker][]*Move{}
 	for _, m := range moves {
 		t.try(m)
@@ -210,7 +210,7 @@ func (t *trial) run(moves []*Move) bool {
 
 // try carries out a move if all of its copies fit, and then retries the moves that wait for the space that it frees.
 // If a copy does not fit, try adds the move to t.waiting.
-func (t *trial) try(m *Move) {
+func (t *simulation) try(m *Move) {
 	for _, c := range m.Copies {
 		if t.choose(c) == nil {
 			t.waiting[c.Broker] = append(t.waiting[c.Broker], m)
@@ -225,7 +225,7 @@ func (t *trial) try(m *Move) {
 
 // carryOut takes the space for a move's copies, and frees the space of the replicas that the move removes. Each copy
 // must fit. The copies are on different brokers, so none of them takes the space of another.
-func (t *trial) carryOut(m *Move) {
+func (t *simulation) carryOut(m *Move) {
 	for _, c := range m.Copies {
 		d := t.choose(c)
 		t.chosen[c.Replica] = d
@@ -241,7 +241,7 @@ func (t *trial) carryOut(m *Move) {
 
 // retry tries the waiting moves again that can use the space that was freed in a log dir. Each such move either starts,
 // or goes on to wait for another broker. That changes the free space and t.waiting, so each round searches afresh.
-func (t *trial) retry(freed Location) {
+func (t *simulation) retry(freed Location) {
 	b := freed.Broker
 	for {
 		i := slices.IndexFunc(t.waiting[b], func(m *Move) bool { return t.canUse(m, freed) })
@@ -256,7 +256,7 @@ func (t *trial) retry(freed Location) {
 
 // canUse reports whether a waiting move fits into a log dir, and its copy to that broker can start now. Fitting is not
 // enough, because the copy may have to wait for its preferred log dir.
-func (t *trial) canUse(m *Move, at Location) bool {
+func (t *simulation) canUse(m *Move, at Location) bool {
 	return at.Broker.fits(m.Size, at.Dir, t.free(at.Dir)) && t.choose(m.copyTo(at.Broker)) != nil
 }
 
@@ -265,10 +265,10 @@ func (m *Move) copyTo(b *Broker) Copy {
 	return m.Copies[slices.IndexFunc(m.Copies, func(c Copy) bool { return c.Broker == b })]
 }
 
-func (t *trial) free(d *Dir) int64 { return d.FreeAtStart() - t.growth[d] }
+func (t *simulation) free(d *Dir) int64 { return d.FreeAtStart() - t.growth[d] }
 
 // choose returns the log dir in which a copy can start now, or nil.
-func (t *trial) choose(c Copy) (best *Dir) {
+func (t *simulation) choose(c Copy) (best *Dir) {
 	fits := func(d *Dir) bool { return c.Broker.fits(c.Replica.Size, d, t.free(d)) }
 	if preferred := t.preferred(c.Replica); preferred != nil {
 		if fits(preferred) {

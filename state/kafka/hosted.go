@@ -148,7 +148,7 @@ func (c *Client) AddFixedOverrides(ctx context.Context, s *state.Snapshot) bool 
 		resource := state.ConfigResource{Type: state.TopicResource, Name: topics[0].Name}
 		removal := state.ConfigChange{Name: key} // A change without a value deletes the override.
 		reset := state.AlterConfigs{Resource: resource, Changes: []state.ConfigChange{removal}}
-		refusals, err := c.Refusals(ctx, Trial{Configs: []state.AlterConfigs{reset}})
+		refusals, err := c.Refusals(ctx, DryRun{Configs: []state.AlterConfigs{reset}})
 		if refusal := refusals[resource.Name]; errors.Is(refusal, kerr.UnknownServerError) {
 			err = refusal // It does not show that the override is fixed.
 		}

@@ -112,11 +112,11 @@ func topicsToCheck(needed []state.Permission, onCluster *operationSet) (existing
 // asks for an invalid number of partitions. That works because Kafka checks the permission first.
 func (c *Client) deniedCreations(ctx context.Context, names []string) (map[string]bool, error) {
 	const invalidCount = -2 // -1 would be valid: it stands for the brokers' default.
-	trial := lists.Map(names, func(name string) state.NewTopic {
+	dryRun := lists.Map(names, func(name string) state.NewTopic {
 		return state.NewTopic{Name: name, Partitions: invalidCount}
 	})
 	// errs has an entry for each topic, even if the whole request fails. The entries then repeat err.
-	errs, err := c.createTopics(ctx, trial, validateOnly)
+	errs, err := c.createTopics(ctx, dryRun, validateOnly)
 	if err != nil && !state.CauseOf(err).IsDenial() {
 		return nil, err
 	}

@@ -17,8 +17,8 @@ const (
 	validateOnly
 )
 
-// Trial lists changes that the brokers should validate without carrying them out; see Refusals.
-type Trial struct {
+// DryRun lists changes that the brokers should validate without carrying them out; see Refusals.
+type DryRun struct {
 	Topics     []state.NewTopic
 	Partitions []state.NewPartitions
 	// Configs must contain only changes to topics.
@@ -32,7 +32,7 @@ type Trial struct {
 // A topic that is missing from the result is not proven valid, because validation needs the same
 // permissions as the change itself. noResponse is set if a request got no response in time. All
 // requests together must end within Options.Timeout.
-func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string]error, noResponse error) {
+func (c *Client) Refusals(ctx context.Context, dryRun DryRun) (refusals map[string]error, noResponse error) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
 	refusals = map[string]error{}
@@ -47,17 +47,17 @@ func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string
 		}
 	}
 	// The calls below ignore the error of the whole request, because errs repeats that error for each item.
-	errs, _ := c.createTopics(ctx, trial.Topics, validateOnly)
+	errs, _ := c.createTopics(ctx, dryRun.Topics, validateOnly)
 	for i, err := range errs {
-		noteOutcome(trial.Topics[i].Name, err)
+		noteOutcome(dryRun.Topics[i].Name, err)
 	}
-	errs, _ = c.addPartitions(ctx, trial.Partitions, validateOnly)
+	errs, _ = c.addPartitions(ctx, dryRun.Partitions, validateOnly)
 	for i, err := range errs {
-		noteOutcome(trial.Partitions[i].Topic, err)
+		noteOutcome(dryRun.Partitions[i].Topic, err)
 	}
-	errs, _ = configWriter(validateOnly).write(ctx, c, anyBroker, trial.Configs)
+	errs, _ = configWriter(validateOnly).write(ctx, c, anyBroker, dryRun.Configs)
 	for i, err := range errs {
-		noteOutcome(trial.Configs[i].Resource.Name, err)
+		noteOutcome(dryRun.Configs[i].Resource.Name, err)
 	}
 	return refusals, noResponse
 }

@@ -155,8 +155,8 @@ func (c *Client) alterKind(
 		return errs
 	}
 	for _, b := range c.brokers.alive() {
-		trial, _ := c.sendDefaults(ctx, c.readFrom(b.ID), alters, validateOnly)
-		if refusal, hasResponse := trial[defaultsEntity]; !hasResponse || refusal != nil {
+		dryRun, _ := c.sendDefaults(ctx, c.readFrom(b.ID), alters, validateOnly)
+		if refusal, hasResponse := dryRun[defaultsEntity]; !hasResponse || refusal != nil {
 			continue
 		}
 		if mode == validateOnly {

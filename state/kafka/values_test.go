@@ -72,7 +72,7 @@ func TestValidationTellsARefusalFromNoResponseAndWritesNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withFaults(t, faults{c.fault(kmsg.CreateTopics), c.fault(kmsg.IncrementalAlterConfigs)},
 				func(t *testing.T, n networked, client *kafka.Client) {
-					ofTopics, err := client.Refusals(t.Context(), kafka.Trial{Topics: []state.NewTopic{newTopic("b")}})
+					ofTopics, err := client.Refusals(t.Context(), kafka.DryRun{Topics: []state.NewTopic{newTopic("b")}})
 					assert.Equal(t, c.refused, len(ofTopics) > 0, "%v", ofTopics)
 					assert.Equal(t, c.noResponse, err != nil, "%v", err)
 					ofValues, err := client.ValueRefusals(t.Context(), []state.AlterValues{
@@ -87,7 +87,7 @@ func TestValidationTellsARefusalFromNoResponseAndWritesNothing(t *testing.T) {
 }
 
 func TestAValidationWhoseResponseIsLostIsRepeated(t *testing.T) {
-	for key, trial := range map[kmsg.Key]kafka.Trial{
+	for key, dryRun := range map[kmsg.Key]kafka.DryRun{
 		kmsg.CreateTopics:     {Topics: []state.NewTopic{newTopic("b")}},
 		kmsg.CreatePartitions: {Partitions: []state.NewPartitions{{Topic: "a", Count: 7}}},
 		kmsg.IncrementalAlterConfigs: {Configs: []state.AlterConfigs{{
@@ -98,7 +98,7 @@ func TestAValidationWhoseResponseIsLostIsRepeated(t *testing.T) {
 		t.Run(key.Name(), func(t *testing.T) {
 			withFaults(t, faults{{Key: key.Int16(), NoResponse: true, Times: 1}},
 				func(t *testing.T, n networked, c *kafka.Client) {
-					refusals, err := c.Refusals(t.Context(), trial)
+					refusals, err := c.Refusals(t.Context(), dryRun)
 					require.NoError(t, err)
 					assert.Empty(t, refusals)
 					assert.Empty(t, n.Writes())

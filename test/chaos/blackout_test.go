@@ -30,7 +30,7 @@ var keepsELR = regexp.MustCompile(`Kafka\s+forget\s+the\s+complete\s+copy`)
 
 // blackoutRound is the state of one blackout.
 type blackoutRound struct {
-	*trial
+	*experiment
 	victim partition
 	// order has the victim's replicas, in the order in which they stop and start.
 	order []int32
@@ -42,9 +42,9 @@ type blackoutRound struct {
 	run  *command
 }
 
-func (tr *trial) playBlackout(random *rand.Rand) {
+func (tr *experiment) playBlackout(random *rand.Rand) {
 	tr.prepareBlackout()
-	b := &blackoutRound{trial: tr, hasELR: tr.cluster.Options.Major() >= 4}
+	b := &blackoutRound{experiment: tr, hasELR: tr.cluster.Options.Major() >= 4}
 	b.chooseVictim(random)
 	hitsCopies := b.startCopies()
 	began := time.Now()
@@ -79,7 +79,7 @@ func (tr *trial) playBlackout(random *rand.Rand) {
 }
 
 // prepareBlackout settles the cluster with three replicas of blackoutTopic, and with 2 as its min ISR and the default.
-func (tr *trial) prepareBlackout() {
+func (tr *experiment) prepareBlackout() {
 	tr.settle()
 	r := tr.request.clone()
 	topic := r.topics[blackoutTopic]

@@ -50,7 +50,7 @@ func TestChaos(t *testing.T) {
 	for seed := *firstSeed; time.Now().Before(deadline); seed++ {
 		total.seeds++
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			tr := &trial{t: t, tally: total, stalls: stalls, deck: faults, outages: newOutages()}
+			tr := &experiment{t: t, tally: total, stalls: stalls, deck: faults, outages: newOutages()}
 			// The second of every three seeds cuts brokers, so that even a short test has one.
 			if (seed-*firstSeed)%3 == 1 && (realkafka.Options{}).CanHaveLateBrokers() && len(faults.kinds) > 1 {
 				tr.deck = newDeckOf(cutBroker)
@@ -70,7 +70,7 @@ func TestChaos(t *testing.T) {
 
 // playSeed plays the rounds of a seed on a new cluster. It always plays the first, and starts no other after
 // the deadline.
-func (tr *trial) playSeed(seed uint64, deadline time.Time) {
+func (tr *experiment) playSeed(seed uint64, deadline time.Time) {
 	random := func(round, stream int) *rand.Rand { return rand.New(rand.NewPCG(seed, uint64(round*streams+stream))) }
 	tr.setup = drawSetup(random(0, setupStream))
 	tr.setup.kafkaJournal = tr.setup.kafkaJournal || tr.cutsBrokers()
@@ -120,7 +120,7 @@ func (tr *trial) playSeed(seed uint64, deadline time.Time) {
 }
 
 // keepFilesOnFailure creates the seed's directory and its transcript. They are deleted if the seed passes.
-func (tr *trial) keepFilesOnFailure(seed uint64) {
+func (tr *experiment) keepFilesOnFailure(seed uint64) {
 	err := os.MkdirAll(*outputDir, 0o755)
 	if err == nil {
 		tr.dir, err = os.MkdirTemp(*outputDir, fmt.Sprintf("chaos-%d-", seed))

@@ -64,7 +64,7 @@ var (
 
 // incident is the faults of one round.
 type incident struct {
-	*trial
+	*experiment
 	random *rand.Rand
 	run    *command
 	// seen is the cluster just before the faults.
@@ -375,7 +375,7 @@ func (in *incident) heal() {
 const brokenBroker = "Error while processing LeaderAndIsr request"
 
 // restartBrokenBrokers restarts each thawed broker that has logged brokenBroker, as an operator would have to.
-func (tr *trial) restartBrokenBrokers() {
+func (tr *experiment) restartBrokenBrokers() {
 	for _, id := range without(tr.thawed, tr.request.deadBrokers()) {
 		log, err := os.ReadFile(tr.cluster.LogFile(state.BrokerID(id)))
 		require.NoError(tr, err)

@@ -36,7 +36,7 @@ var oldListInStatus = regexp.MustCompile(
 	`(?m)^ *(leader|follower)\.replication\.throttled\.replicas .* another tool +topic "orders"$`)
 
 // withoutOldLists returns a command's output without the rows about the old lists, if the test has set them.
-func (tr *trial) withoutOldLists(output string) string {
+func (tr *experiment) withoutOldLists(output string) string {
 	if !tr.hasOldLists {
 		return output
 	}
@@ -44,7 +44,7 @@ func (tr *trial) withoutOldLists(output string) string {
 }
 
 // leaveOldLists sets the lists. That is no step into a run, so it excuses no failure of the next one.
-func (tr *trial) leaveOldLists() {
+func (tr *experiment) leaveOldLists() {
 	tr.hasOldLists = true
 	tr.writeTimes.noteOldList(true)
 	for _, list := range oldLists {
@@ -55,7 +55,7 @@ func (tr *trial) leaveOldLists() {
 }
 
 // requireOldLists fails the test unless the lists have all of their entries.
-func (tr *trial) requireOldLists(claim string) {
+func (tr *experiment) requireOldLists(claim string) {
 	tr.requireNone(claim, func(seen *observation) (problems []string) {
 		for _, list := range oldLists {
 			isComplete := func(t throttle) bool {

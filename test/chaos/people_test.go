@@ -35,7 +35,7 @@ func (t throttle) isByHand() bool {
 }
 
 // alter changes a config by hand, and reports whether Kafka has accepted that.
-func (tr *trial) alter(s setting, operation kadm.IncrementalOp, value string) bool {
+func (tr *experiment) alter(s setting, operation kadm.IncrementalOp, value string) bool {
 	tr.steppedIn = true // A request that times out can still take effect.
 	if operation == kadm.DeleteConfig && s.key == followerRate {
 		tr.copies.exempt(replica{broker: s.broker})
@@ -48,7 +48,7 @@ func (tr *trial) alter(s setting, operation kadm.IncrementalOp, value string) bo
 }
 
 // removeThrottlesByHand removes the throttles that the test has set, because ballast must leave them.
-func (tr *trial) removeThrottlesByHand() {
+func (tr *experiment) removeThrottlesByHand() {
 	if !tr.steppedIn && !tr.hasOldLists {
 		return
 	}
@@ -206,7 +206,7 @@ func (in *incident) restoreMinISR() string {
 		in.report("the run exited with %d, although its copy made %s refuse writes", in.run.exitCode, single)
 	default:
 		if in.setup.byMerge {
-			in.trial.run(in.applyArguments())
+			in.experiment.run(in.applyArguments())
 		}
 		in.requireNone("the min ISR was put back by hand", func(seen *observation) []string {
 			replicas := seen.partition(single).replicas
@@ -245,7 +245,7 @@ func (in *incident) pause() string {
 	in.paused = true
 	if in.stopWith("pause") {
 		before := in.observe()
-		in.trial.run(in.applyArguments())
+		in.experiment.run(in.applyArguments())
 		for _, p := range in.observe().partitions {
 			was := before.partition(p.partitionID)
 			added := without(p.replicas, slices.Concat(was.replicas, was.adding))
@@ -258,7 +258,7 @@ func (in *incident) pause() string {
 }
 
 // unpause ends a pause. The journal can need a while to recover from other faults.
-func (tr *trial) unpause() {
+func (tr *experiment) unpause() {
 	require.NoError(tr, tr.await(recoveryTime, func() error {
 		if c := tr.run("unpause"); c.exitCode != 0 {
 			return fmt.Errorf("`ballast unpause` exited with %d", c.exitCode)

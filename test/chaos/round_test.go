@@ -26,7 +26,7 @@ const (
 )
 
 // play edits the files, runs ballast under the round's faults, and evaluates the outcome.
-func (tr *trial) play(r round, random *rand.Rand) {
+func (tr *experiment) play(r round, random *rand.Rand) {
 	if r.has(blackout) {
 		tr.playBlackout(random)
 		return
@@ -50,7 +50,7 @@ func (tr *trial) play(r round, random *rand.Rand) {
 	tr.declare(r.request)
 
 	first := tr.startRun(r)
-	in := &incident{trial: tr, random: random, run: first, isAlone: wasSettled && len(r.faults) == 1}
+	in := &incident{experiment: tr, random: random, run: first, isAlone: wasSettled && len(r.faults) == 1}
 	in.earlierRequest, in.wasSettled = earlierRequest, wasSettled
 	injected := in.unfold(r)
 	run := in.run
@@ -94,7 +94,7 @@ func (tr *trial) play(r round, random *rand.Rand) {
 }
 
 // startRun starts the first apply of a round.
-func (tr *trial) startRun(r round) *command {
+func (tr *experiment) startRun(r round) *command {
 	switch {
 	case r.has(loneFaults...):
 		return tr.start(tr.applyArguments() + " -throttle " + slowThrottle)
@@ -109,23 +109,23 @@ func (tr *trial) startRun(r round) *command {
 	return tr.start(tr.applyArguments())
 }
 
-func (tr *trial) noteFault(kind faultKind, description string, hitsCopies bool) {
+func (tr *experiment) noteFault(kind faultKind, description string, hitsCopies bool) {
 	tr.note("fault: %s", description)
 	tr.tally.addFault(kind, hitsCopies)
 	tr.deck.discard(kind)
 }
 
 // stayedCalm reports whether no replica has fallen out of sync since the cluster was last settled.
-func (tr *trial) stayedCalm() bool { return len(tr.outages.hurtSince(tr.settledAt)) == 0 }
+func (tr *experiment) stayedCalm() bool { return len(tr.outages.hurtSince(tr.settledAt)) == 0 }
 
 // settle finishes the work that the last round has left.
-func (tr *trial) settle() {
+func (tr *experiment) settle() {
 	if !tr.isSettled {
 		tr.followAdvice(tr.run(tr.applyArguments()))
 	}
 }
 
-func (tr *trial) applyArguments() string {
+func (tr *experiment) applyArguments() string {
 	if tr.setup.byMerge {
 		return unattended("apply -changed")
 	}
@@ -144,7 +144,7 @@ func unattended(arguments string) string {
 }
 
 // loseBrokers kills brokers for good, and waits until Kafka has noticed.
-func (tr *trial) loseBrokers(brokers []int32) {
+func (tr *experiment) loseBrokers(brokers []int32) {
 	if len(brokers) == 0 {
 		return
 	}
@@ -216,7 +216,7 @@ func (in *incident) awaitMoment(r round) bool {
 }
 
 // awaitRecovery waits until all replicas on live brokers are in sync.
-func (tr *trial) awaitRecovery() {
+func (tr *experiment) awaitRecovery() {
 	require.NoError(tr, tr.await(recoveryTime, func() error {
 		tr.restartBrokenBrokers()
 		seen, err := tr.observer.observe(tr.t.Context())
@@ -229,7 +229,7 @@ func (tr *trial) awaitRecovery() {
 
 // followAdvice runs the commands that ballast advises, until drift reports nothing. The cluster must then match
 // the request. The argument last is the command whose advice comes first, or nil.
-func (tr *trial) followAdvice(last *command) {
+func (tr *experiment) followAdvice(last *command) {
 	var followed []string
 	for len(followed) <= maxAdvice {
 		began := time.Now()
@@ -280,7 +280,7 @@ func (r driftReport) leavesWork() bool {
 }
 
 // adviceOfDrift returns the arguments of the command that drift calls for, or "" if no work is left.
-func (tr *trial) adviceOfDrift() string {
+func (tr *experiment) adviceOfDrift() string {
 	var report driftReport
 	_, document, _ := strings.Cut("\n"+tr.run("drift -json").output.String(), "\n{") // Errors can precede it.
 	if err := json.NewDecoder(strings.NewReader("{" + document)).Decode(&report); err != nil {
@@ -311,13 +311,13 @@ type expectation struct {
 	allElected bool
 }
 
-func (tr *trial) excusedBrokers(e expectation) []int32 {
+func (tr *experiment) excusedBrokers(e expectation) []int32 {
 	return slices.Concat(e.victims, tr.outages.hurtSince(e.since))
 }
 
 // checkSuccess checks what exit code 0 of an apply promises. Even a run that covers only a part of the request must
 // leave no throttle, unless it says that moves continue.
-func (tr *trial) checkSuccess(run *command, coversRequest bool, e expectation) {
+func (tr *experiment) checkSuccess(run *command, coversRequest bool, e expectation) {
 	if run.exitCode != 0 {
 		return
 	}
@@ -330,7 +330,7 @@ func (tr *trial) checkSuccess(run *command, coversRequest bool, e expectation) {
 }
 
 // requireMatch fails the test unless the cluster matches the request. The claim says what ballast has reported.
-func (tr *trial) requireMatch(claim string, e expectation) {
+func (tr *experiment) requireMatch(claim string, e expectation) {
 	// The controller's list does not lag, so a move that ends a moment later must not pass.
 	if moves, _ := tr.observer.moves(tr.t.Context()); len(moves) > 0 && !tr.steppedIn {
 		tr.fail("%s, but %d partitions are still moving", claim, len(moves))
@@ -343,7 +343,7 @@ func (tr *trial) requireMatch(claim string, e expectation) {
 }
 
 // requireNone fails the test if the cluster still has problems after metadataLag.
-func (tr *trial) requireNone(claim string, findProblems func(*observation) []string) {
+func (tr *experiment) requireNone(claim string, findProblems func(*observation) []string) {
 	err := tr.await(metadataLag, func() error {
 		seen, err := tr.observer.observeConfigs(tr.t.Context())
 		if err != nil {
@@ -362,7 +362,7 @@ func (tr *trial) requireNone(claim string, findProblems func(*observation) []str
 
 // requireNoHarm fails the test if a copy had no throttle, or if nothing explains a write that was refused or slow
 // before the given time.
-func (tr *trial) requireNoHarm(until time.Time) {
+func (tr *experiment) requireNoHarm(until time.Time) {
 	unthrottled, checks := tr.copies.takeFindings()
 	tr.tally.throttleChecks += checks
 	if len(unthrottled) > 0 {
@@ -381,7 +381,7 @@ func (tr *trial) requireNoHarm(until time.Time) {
 }
 
 // finish waits until a command has ended, and evaluates how it behaved.
-func (tr *trial) finish(c *command) {
+func (tr *experiment) finish(c *command) {
 	<-c.ended
 	tr.note("command %d exited with %d", c.number, c.exitCode)
 	output := c.output.String()
@@ -403,7 +403,7 @@ func (tr *trial) finish(c *command) {
 }
 
 // await repeats a check until it passes. After the timeout, it returns the last error.
-func (tr *trial) await(timeout time.Duration, check func() error) error {
+func (tr *experiment) await(timeout time.Duration, check func() error) error {
 	deadline := time.Now().Add(timeout)
 	ticker := time.NewTicker(500 * time.Millisecond)
 	defer ticker.Stop()

@@ -201,9 +201,9 @@ func (d *draft) edit(edits map[*block][]edit) {
 // editIfValid applies edits only if the draft then has no general error, which is an error without an address.
 // Otherwise it leaves the draft unchanged, and adds no warning. See diag.IsGeneralError.
 func (d *draft) editIfValid(edits map[*block][]edit) {
-	trial := d.copyForEdits()
-	trial.edit(edits)
-	if !slices.ContainsFunc(trial.load(d.inputs.Cluster, reportContradictions).Diagnostics, diag.IsGeneralError) {
+	scratch := d.copyForEdits()
+	scratch.edit(edits)
+	if !slices.ContainsFunc(scratch.load(d.inputs.Cluster, reportContradictions).Diagnostics, diag.IsGeneralError) {
 		d.edit(edits)
 	}
 }
@@ -213,11 +213,11 @@ func (d *draft) editIfValid(edits map[*block][]edit) {
 // The copy must share the map parsed with the original. Edits are keyed by the original's *block pointers. If the copy
 // parsed the files again, its blocks would have other pointers, and it would apply none of the edits.
 func (d *draft) copyForEdits() *draft {
-	trial := *d // This shares the map created too, which is safe because edits create no files.
-	trial.inputs.Edited = maps.Clone(d.inputs.Edited)
-	trial.changed = map[string]map[string]bool{}
-	trial.warnings, trial.declined = diag.Set{}, nil
-	return &trial
+	scratch := *d // This shares the map created too, which is safe because edits create no files.
+	scratch.inputs.Edited = maps.Clone(d.inputs.Edited)
+	scratch.changed = map[string]map[string]bool{}
+	scratch.warnings, scratch.declined = diag.Set{}, nil
+	return &scratch
 }
 
 // hasGeneralErrorIn reports whether a block has a general error. See diag.IsGeneralError.

@@ -79,7 +79,7 @@ func compareConfigVerdicts(t *testing.T, bootstrap []string, rounds int) {
 				Changes:  changes,
 			})
 		}
-		theirs, _ := client.Refusals(t.Context(), kafka.Trial{Topics: creations, Configs: alters})
+		theirs, _ := client.Refusals(t.Context(), kafka.DryRun{Topics: creations, Configs: alters})
 		refused += len(theirs)
 		for _, topic := range wanted {
 			ours := refusalOffline(snap, topic)

@@ -183,9 +183,9 @@ func (r *Report) safeToUndo(items []*Item, planOf func([]string) *plans.Plan) (s
 	groups := lists.GroupBy(dropped, func(item *Item) Kind { return item.Kind })
 	for i := 0; i < min(len(groups), maxSearchPlans); i++ {
 		more := slices.Concat(safe, groups[i])
-		// A trial must not record its errors and losses, so it works on copies.
-		trial, copies := Report{Brokers: r.Brokers}, lists.Map(more, func(item *Item) *Item { return new(*item) })
-		if _, isSafe := trial.undoableItems(copies, planOf(targetsOf(more))); isSafe {
+		// A dry run must not record its errors and losses, so it works on copies.
+		scratch, copies := Report{Brokers: r.Brokers}, lists.Map(more, func(item *Item) *Item { return new(*item) })
+		if _, isSafe := scratch.undoableItems(copies, planOf(targetsOf(more))); isSafe {
 			safe = more
 		} else if half := len(groups[i]) / 2; half > 0 {
 			groups = append(groups, groups[i][:half], groups[i][half:])

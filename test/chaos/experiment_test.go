@@ -36,8 +36,8 @@ apply {
 }
 `
 
-// trial is one seed: a cluster, its traffic, and a git repository with its configuration.
-type trial struct {
+// experiment is one seed: a cluster, its traffic, and a git repository with its configuration.
+type experiment struct {
 	t      *testing.T
 	setup  setup
 	tally  *tally
@@ -71,13 +71,13 @@ type trial struct {
 	thawed []int32
 }
 
-func (tr *trial) repository() string { return filepath.Join(tr.dir, "repository") }
+func (tr *experiment) repository() string { return filepath.Join(tr.dir, "repository") }
 
 // cutsBrokers reports whether the seed is one of those that draw only cutBroker.
-func (tr *trial) cutsBrokers() bool { return slices.Contains(tr.deck.kinds, cutBroker) }
+func (tr *experiment) cutsBrokers() bool { return slices.Contains(tr.deck.kinds, cutBroker) }
 
 // startCluster starts Kafka and the checker's client. If the seed fails, the logs of all nodes are kept.
-func (tr *trial) startCluster() {
+func (tr *experiment) startCluster() {
 	options := realkafka.Options{Controllers: 3, KafkaDefaults: true, Heap: "768m"}
 	if tr.cutsBrokers() {
 		options.Controllers, options.LateBrokers = 1, true
@@ -100,7 +100,7 @@ func (tr *trial) startCluster() {
 }
 
 // watch shows the cluster to tr.outages, tr.writeTimes and tr.copies, until the function that it returns is called.
-func (tr *trial) watch() (stop func()) {
+func (tr *experiment) watch() (stop func()) {
 	const interval = 500 * time.Millisecond
 	ctx, cancel := context.WithCancel(tr.t.Context())
 	var watchers sync.WaitGroup
@@ -129,7 +129,7 @@ func (tr *trial) watch() (stop func()) {
 }
 
 // createTopics creates some topics as an application would, and lets ballast create the others.
-func (tr *trial) createTopics() {
+func (tr *experiment) createTopics() {
 	topics := maps.Clone(undeclaredTopics)
 	topics[single.topic] = tr.setup.firstRequest().topics[single.topic]
 	for name, topic := range topics {
@@ -162,7 +162,7 @@ func (tr *trial) createTopics() {
 }
 
 // placeSingleReplica moves the empty partition single to the broker that the seed has drawn.
-func (tr *trial) placeSingleReplica() {
+func (tr *experiment) placeSingleReplica() {
 	tr.copies.exempt(replica{single, tr.setup.singleBroker})
 	replicas := []int32{tr.setup.singleBroker}
 	require.NoError(tr, tr.await(metadataLag, func() error {
@@ -186,7 +186,7 @@ func hasTraffic(p partitionID) bool {
 }
 
 // declare writes a request into the files, and commits them.
-func (tr *trial) declare(r request) {
+func (tr *experiment) declare(r request) {
 	tr.request = r
 	tr.outages.noteRequest(r, false)
 	tr.writeFile("main.hcl", r.hcl())
@@ -194,11 +194,11 @@ func (tr *trial) declare(r request) {
 	tr.git("commit", "--quiet", "--allow-empty", "--message", "Edit")
 }
 
-func (tr *trial) writeFile(name, text string) {
+func (tr *experiment) writeFile(name, text string) {
 	require.NoError(tr, os.WriteFile(filepath.Join(tr.repository(), name), []byte(text), 0o644))
 }
 
-func (tr *trial) git(arguments ...string) {
+func (tr *experiment) git(arguments ...string) {
 	git := exec.Command("git", "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false")
 	git.Args = append(git.Args, arguments...)
 	git.Dir = tr.repository()
@@ -208,7 +208,7 @@ func (tr *trial) git(arguments ...string) {
 }
 
 // start runs ballast in the background. Call finish for the command that it returns.
-func (tr *trial) start(arguments string) *command {
+func (tr *experiment) start(arguments string) *command {
 	tr.commands++
 	c := &command{number: tr.commands, arguments: arguments, transcript: tr.transcript, stalls: tr.stalls}
 	tr.note("command %d: ballast %s", c.number, arguments)
@@ -221,14 +221,14 @@ func (tr *trial) start(arguments string) *command {
 }
 
 // run runs ballast to its end.
-func (tr *trial) run(arguments string) *command {
+func (tr *experiment) run(arguments string) *command {
 	c := tr.start(arguments)
 	tr.finish(c)
 	return c
 }
 
 // observe reads the cluster, with some patience for brokers that have just failed.
-func (tr *trial) observe() (seen *observation) {
+func (tr *experiment) observe() (seen *observation) {
 	require.NoError(tr, tr.await(metadataLag, func() (err error) {
 		seen, err = tr.observer.observe(tr.t.Context())
 		return err
@@ -236,7 +236,7 @@ func (tr *trial) observe() (seen *observation) {
 	return seen
 }
 
-func (tr *trial) throttles() (all []throttle) {
+func (tr *experiment) throttles() (all []throttle) {
 	require.NoError(tr, tr.await(metadataLag, func() error {
 		seen, err := tr.observer.observeConfigs(tr.t.Context())
 		if err == nil {
@@ -248,32 +248,32 @@ func (tr *trial) throttles() (all []throttle) {
 }
 
 // onBrokers calls a method of the cluster, such as Kill, for each broker.
-func (tr *trial) onBrokers(brokers []int32, action func(state.BrokerID) error) {
+func (tr *experiment) onBrokers(brokers []int32, action func(state.BrokerID) error) {
 	for _, id := range brokers {
 		require.NoError(tr, action(state.BrokerID(id)))
 	}
 }
 
 // note adds a line to the transcript and to the test's log.
-func (tr *trial) note(format string, arguments ...any) {
+func (tr *experiment) note(format string, arguments ...any) {
 	line := timeOfDay() + " " + fmt.Sprintf(format, arguments...)
 	fmt.Fprintln(tr.transcript, line)
 	fmt.Fprintln(tr.t.Output(), line)
 }
 
 // report fails the seed, but lets it continue.
-func (tr *trial) report(format string, arguments ...any) {
+func (tr *experiment) report(format string, arguments ...any) {
 	tr.note("FOUND: "+format, arguments...)
 	tr.t.Fail()
 }
 
 // fail ends the seed.
-func (tr *trial) fail(format string, arguments ...any) {
+func (tr *experiment) fail(format string, arguments ...any) {
 	tr.report(format, arguments...)
 	tr.t.FailNow()
 }
 
-// Errorf and FailNow let assertions fail through [trial.report].
-func (tr *trial) Errorf(format string, arguments ...any) { tr.report(format, arguments...) }
+// Errorf and FailNow let assertions fail through [experiment.report].
+func (tr *experiment) Errorf(format string, arguments ...any) { tr.report(format, arguments...) }
 
-func (tr *trial) FailNow() { tr.t.FailNow() }
+func (tr *experiment) FailNow() { tr.t.FailNow() }
