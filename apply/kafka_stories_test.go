@@ -191,14 +191,14 @@ func TestKafkaMinISRTogetherWithCopies(t *testing.T) {
 // A dead broker is drained. An old throttle on it blocks neither this run nor later ones.
 func TestKafkaABrokerThatNeverReturns(t *testing.T) {
 	r := newRealLab(t)
-	r.createTopic("lasting", 20*mb, given.On(1, 5), given.On(5, 1))
-	stop := desiredState(2*mb, pinnedTopic("lasting", given.On(1, 3), given.On(3, 1)))
+	r.createTopic("permanent", 20*mb, given.On(1, 5), given.On(5, 1))
+	stop := desiredState(2*mb, pinnedTopic("permanent", given.On(1, 3), given.On(3, 1)))
 	r.stop = make(chan struct{})
 	r.once(copying, func() { close(r.stop) })
 	r.apply(r.plan(stop)) // leaves a throttle on broker 3
 	r.stop, r.onEvent = nil, nil
 	restart := r.kill(3)
-	d := desiredState(20*mb, declaredTopic("lasting", 2, 2))
+	d := desiredState(20*mb, declaredTopic("permanent", 2, 2))
 	d.Brokers = []config.Broker{{ID: 3, Drain: true, Rack: "r2", Weight: 1}}
 	j := r.journal()
 	_, err := apply.Cancel(t.Context(), apply.Env{Cluster: r.client, Journal: j}, false)

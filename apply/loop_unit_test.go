@@ -209,7 +209,7 @@ func TestSlowReadsDoNotKeepTasksFromStarting(t *testing.T) {
 }
 
 // Within a case, the observations are one metadata grace period apart.
-func TestOnlyALastingMismatchFailsATask(t *testing.T) {
+func TestOnlyAPermanentMismatchFailsATask(t *testing.T) {
 	moving := step.InProgress(nil)
 	onlyOn := func(shows, lacks state.BrokerID) step.Observation {
 		responses := &step.Propagation{ShownBy: []state.BrokerID{shows}, Behind: []state.BrokerID{lacks}}
@@ -417,7 +417,7 @@ func TestAGateThatKeepsOpeningAndClosingEndsTheRun(t *testing.T) {
 	flapping := &step.Task{Kind: &moves.Reassign{}}
 	l.tasks = []*step.Task{flapping}
 	for range 3 {
-		flapping.WaitFor(&event.Blocker{Lasting: true}, f.View.At)
+		flapping.WaitFor(&event.Blocker{Permanent: true}, f.View.At)
 		l.postpone()
 		flapping.WaitFor(nil, f.View.At)
 		f.Advance(30 * time.Minute)

@@ -140,7 +140,7 @@ func (p *person) playAmongFaults(stepIn intervention, f fault) {
 	p.letBrokersCatchUp()
 	require.NoError(p, plans.Encode(&p.saved, p.plan(p.desired)))
 	isHealed := false
-	p.lasting = append(p.lasting, func() { isHealed = true })
+	p.permanent = append(p.permanent, func() { isHealed = true })
 	p.duringCopy("", func() {
 		if !isHealed {
 			stepIn(p)

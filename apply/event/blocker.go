@@ -29,8 +29,8 @@ type Blocker struct {
 	// Partitions counts the tasks that wait for the blocker. Despite the name, it counts tasks of every kind.
 	Partitions int `json:"partitions,omitempty"`
 
-	// Lasting is true if waiting will not help. The blocked tasks are then postponed at once.
-	Lasting bool `json:"-"`
+	// Permanent is true if waiting will not help. The blocked tasks are then postponed at once.
+	Permanent bool `json:"-"`
 	// Outage is true if a partition that refuses writes holds back moves in the whole cluster. Settling is true once that
 	// outage is over, while the gate waits for gate_settle.
 	Outage   bool `json:"-"`
@@ -107,9 +107,9 @@ func (b *Blocker) With(remedies ...diag.Remedy) *Blocker {
 	return b
 }
 
-// LastingIf sets Lasting, and returns b.
-func (b *Blocker) LastingIf(lasting bool) *Blocker {
-	b.Lasting = lasting
+// PermanentIf sets Permanent, and returns b.
+func (b *Blocker) PermanentIf(permanent bool) *Blocker {
+	b.Permanent = permanent
 	return b
 }
 

@@ -17,16 +17,16 @@ import (
 // checksums. It contains what a newer ballast could have written: a field "new_…" in each part that
 // a checkpoint keeps, pending changes of unknown kinds, and a record of an unknown kind.
 func finishedJournal(version int) []string {
-	lasting := fmt.Sprintf(`"version":%d,"cluster":"c1","new_in_checkpoint":1,`, version) +
+	permanent := fmt.Sprintf(`"version":%d,"cluster":"c1","new_in_checkpoint":1,`, version) +
 		`"history":[{"command":"apply","result":"done","new_in_run":1,"plan":{"digest":"old","new_in_outline":1}}],` +
 		`"cursors":{"prod":{"commit":"a","new_in_cursor":1,"open":[` +
 		`{"address":"new_address","field":"config"},` +
 		`{"address":"topic.a","field":"exists","new_in_key":1},` +
 		`{"address":"topic.a","field":"new_field"}]}}`
 	begin := `"plan":{},"outline":{"digest":"last","summary":{"new_in_summary":1}}`
-	records := []string{`"kind":"checkpoint","checkpoint":{` + lasting + `}`, `"kind":"begin","begin":{` + begin + `}`}
+	records := []string{`"kind":"checkpoint","checkpoint":{` + permanent + `}`, `"kind":"begin","begin":{` + begin + `}`}
 	if version <= 3 {
-		records = []string{`"kind":"begin","begin":{` + lasting + "," + begin + `}`}
+		records = []string{`"kind":"begin","begin":{` + permanent + "," + begin + `}`}
 	}
 	records = append(records, `"kind":"unheard_of","new_in_record":1`, `"kind":"end"`)
 	for i, r := range records {

@@ -402,7 +402,7 @@ func (d *Disks) StrandedGate(dir *LogDir, tp state.TopicPartition) *event.Blocke
 	advice := fmt.Sprintf("Repair that log dir, and restart broker %d.", dir.Broker)
 	return event.PartitionBlocker(plans.GateDiskSpace, tp, dir.Broker, advice,
 		"broker %d cannot copy it again: its earlier copy is in the failed log dir %q", dir.Broker, failed.Path).
-		LastingIf(true)
+		PermanentIf(true)
 }
 
 // isChoiceTaken reports whether a broker's response means that it will use the chosen log dir. If the replica does not

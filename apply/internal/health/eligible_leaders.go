@@ -66,7 +66,7 @@ func (h *Health) eligibleLeadersGate(tp state.TopicPartition, p *state.Partition
 	}
 	blocker := event.PartitionBlocker(event.MinISRChangeGate, tp, needed[0], "`ballast status` says how to repair it.",
 		"%s. Writing min.insync.replicas now would make Kafka forget the complete copy on %s",
-		problem, phrase.Brokers(needed)).LastingIf(isPermanent)
+		problem, phrase.Brokers(needed)).PermanentIf(isPermanent)
 	mayStart := func(id state.BrokerID) bool {
 		return slices.Contains(p.Replicas, id) && !h.session.View.Alive[id] && !h.isGivenUp(tp, id)
 	}
@@ -106,5 +106,5 @@ func (h *Health) formerReplicaGate(tp state.TopicPartition, p *state.Partition, 
 	}
 	isHopeless := len(p.ISR) < minISR && h.lacksOnlyLostReplicas(p)
 	return event.PartitionBlocker(plans.GateInSync, tp, receivers[i], plans.FormerReplicaAdvice,
-		plans.FormerReplicaReason, receivers[i]).LastingIf(isHopeless)
+		plans.FormerReplicaReason, receivers[i]).PermanentIf(isHopeless)
 }

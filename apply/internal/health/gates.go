@@ -16,7 +16,7 @@ import (
 // them. A gate that is open returns nil. A gate that is closed returns a Blocker, which says why the task must
 // wait and what an operator can do.
 //
-// LastingIf marks a blocker for which waiting will not help, so that the run postpones the task at once. The gates
+// PermanentIf marks a blocker for which waiting will not help, so that the run postpones the task at once. The gates
 // assume this of a failed log dir, and of an outage that began before the run's first write.
 
 // MoveGate returns what the move of a partition must wait for, or nil. Every move needs a leader to copy
@@ -35,7 +35,7 @@ func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 	if p.Leader == state.NoLeader {
 		const advice = "Start a broker that has its data."
 		return event.PartitionBlocker("offline", tp, event.NoBroker, advice,
-			"it has no leader to copy from").LastingIf(h.ofRun.wasOffline(tp))
+			"it has no leader to copy from").PermanentIf(h.ofRun.wasOffline(tp))
 	}
 	added := state.Without(m.After, m.Before)
 	if blocker := cmp.Or(h.targetsGate(added), h.formerReplicaGate(tp, p, m.After)); blocker != nil {
@@ -78,7 +78,7 @@ func (h *Health) keptReplicasGate(tp state.TopicPartition, p *state.Partition, k
 		return nil
 	}
 	return event.PartitionBlocker(plans.GateInSync, tp, behind[0], event.CheckReplica,
-		"its replica on broker %d is out of sync", behind[0]).LastingIf(h.IsLost(p, behind[0]))
+		"its replica on broker %d is out of sync", behind[0]).PermanentIf(h.IsLost(p, behind[0]))
 }
 
 // NeedsSync reports whether a move must wait until the replicas that it keeps are in sync.
@@ -96,7 +96,7 @@ func (h *Health) targetsGate(brokers []state.BrokerID) *event.Blocker {
 	for _, id := range brokers {
 		if !h.View.Alive[id] {
 			return event.ClusterBlocker(plans.GateBrokersAlive, id, "Start it, or plan without it.",
-				"broker %d is down, but should get replicas", id).LastingIf(h.WasDead[id])
+				"broker %d is down, but should get replicas", id).PermanentIf(h.WasDead[id])
 		}
 	}
 	return nil
@@ -121,7 +121,7 @@ func (h *Health) RunningMove(tp state.TopicPartition) *event.Blocker {
 		const advice = "First bring that replica back, or rebuild it at the present replication factor. " +
 			"A cancel would drop replicas that are in sync."
 		return event.PartitionBlocker(plans.GateInSync, tp, lost, advice,
-			"its repair stays open for the replica on broker %d", lost).LastingIf(h.IsLost(p, lost))
+			"its repair stays open for the replica on broker %d", lost).PermanentIf(h.IsLost(p, lost))
 	}
 	if h.session.OwnsMove(tp) {
 		return event.PartitionBlocker("own_move", tp, event.NoBroker, "",

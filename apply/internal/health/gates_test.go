@@ -20,10 +20,10 @@ func TestAMoveWaitsForItsOwnPartition(t *testing.T) {
 	for name, c := range map[string]struct{ live, after, down, want string }{
 		"healthy":                         {live: "1,2", after: "1,3", want: "open"},
 		"in flight":                       {live: "1,2,4 isr=1,2 adding=4", after: "1,3", want: "foreign_move"},
-		"no leader":                       {live: "1,2 isr=", after: "3,4,5", want: "offline, lasting"},
+		"no leader":                       {live: "1,2 isr=", after: "3,4,5", want: "offline, permanent"},
 		"target is down":                  {live: "1,2", after: "1,3", down: "3", want: "targets_alive"},
 		"keeps a slow replica":            {live: "1,2 isr=1", after: "2,3", want: "in_sync"},
-		"keeps a failed replica":          {live: "1,2 isr=1 offline=2", after: "2,3", want: "in_sync, lasting"},
+		"keeps a failed replica":          {live: "1,2 isr=1 offline=2", after: "2,3", want: "in_sync, permanent"},
 		"grows despite a slow replica":    {live: "1,2 isr=1", after: "1,2,3", want: "open"},
 		"reorders away from a failed one": {live: "1,2 isr=2 offline=1", after: "2,1", want: "open"},
 		"reorders towards a slow one":     {live: "1,2 isr=1", after: "2,1", want: "in_sync"},
@@ -106,23 +106,23 @@ func TestTheGatesOfAMinISR(t *testing.T) {
 		"unknown after":       {live: "1,2", before: 1, after: 0, change: "unknown", hold: "unknown"},
 		"would refuse writes": {live: "1,2 isr=1", before: 1, after: 2, change: "min_isr_change", hold: "min_isr_change"},
 		"cannot catch up": {
-			live: "1,2 isr=1 offline=2", before: 1, after: 2, change: "min_isr_change, lasting", hold: "min_isr_change, lasting",
+			live: "1,2 isr=1 offline=2", before: 1, after: 2, change: "min_isr_change, permanent", hold: "min_isr_change, permanent",
 		},
 		"refuses them anyway": {live: "1,2,3 isr=1", before: 2, after: 3, change: "open", hold: "open"},
 		"would accept writes": {live: "1,2 isr=1", before: 2, after: 1, change: "open", hold: "min_isr_hold"},
 		"accepts them anyway": {live: "1,2,3 isr=1,2", before: 2, after: 1, change: "open", hold: "open"},
 		"only lacks its copy": {live: "1,2 isr=1 adding=2", before: 2, after: 1, change: "open", hold: "open"},
 		"eligible leaders": {
-			live: "1,2 isr= elr=1", before: 2, after: 1, change: "min_isr_change, lasting", hold: "min_isr_change, lasting",
+			live: "1,2 isr= elr=1", before: 2, after: 1, change: "min_isr_change, permanent", hold: "min_isr_change, permanent",
 		},
 		"a spare copy": {live: "1,2,3 isr=1 elr=2", before: 2, after: 2, change: "min_isr_change", hold: "min_isr_change"},
 		"a spare copy that is lost": {
-			live: "1,2 isr=1 offline=2 elr=2", before: 2, after: 2, change: "min_isr_change, lasting", hold: "min_isr_change, lasting",
+			live: "1,2 isr=1 offline=2 elr=2", before: 2, after: 2, change: "min_isr_change, permanent", hold: "min_isr_change, permanent",
 		},
 		"a spare copy, but writes return": {live: "1,2 isr=1 elr=2", before: 2, after: 1, change: "open", hold: "min_isr_hold"},
 		"a former replica":                {live: "1,2 isr=1 elr=3", before: 2, after: 2, change: "open", hold: "open"},
 		"a former replica, but no leader": {
-			live: "1,2 isr= elr=3", before: 2, after: 2, change: "min_isr_change, lasting", hold: "min_isr_change, lasting",
+			live: "1,2 isr= elr=3", before: 2, after: 2, change: "min_isr_change, permanent", hold: "min_isr_change, permanent",
 		},
 		"no eligible leaders": {live: "1,2 isr=", before: 2, after: 1, change: "open", hold: "open"},
 	} {
@@ -155,7 +155,7 @@ func TestNobodyWaitsForABrokerThatWasDownBefore(t *testing.T) {
 	f.View.Broker(3).Alive = false
 	f.Advance(0)
 	h := health.New(f.Session, step.NewSpec(f.Session, f.Plan, nil))
-	assert.Equal(t, "targets_alive, lasting", GateOf(h.TargetsGate(ParseBrokers("3"))))
+	assert.Equal(t, "targets_alive, permanent", GateOf(h.TargetsGate(ParseBrokers("3"))))
 	assert.True(t, h.IsLost(&state.Partition{}, 3), "its replica is lost")
 }
 
@@ -237,7 +237,7 @@ func TestTheGateOfTheDefaultMinISR(t *testing.T) {
 		"would refuse writes":          {live: "1,2 isr=1", has: inherited, after: 2, want: "min_isr_change"},
 		"has an override":              {live: "1,2 isr=1", has: own, after: 2, want: "open"},
 		"could inherit it":             {live: "1,2 isr=1", has: state.ConfigValue{}, after: 2, want: "min_isr_change"},
-		"loses its eligible leaders":   {live: "1,2 isr= elr=1", has: own, after: 2, want: "min_isr_change, lasting"},
+		"loses its eligible leaders":   {live: "1,2 isr= elr=1", has: own, after: 2, want: "min_isr_change, permanent"},
 		"the new default is not known": {live: "1,2", has: inherited, after: 0, want: "unknown"},
 	} {
 		t.Run(name, func(t *testing.T) {

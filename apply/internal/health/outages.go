@@ -101,14 +101,14 @@ func (h *Health) updateGate(g *outageGate, degraded []state.TopicPartition) {
 		}
 		// The gate has only one blocker, so the other outages go into its field More. A run does not wait for an outage
 		// that it has found at its start, or each job would take gate_timeout.
-		g.blocker = outages[0].LastingIf(isOlderThanRun)
+		g.blocker = outages[0].PermanentIf(isOlderThanRun)
 		g.blocker.More, g.blocker.Outage = outages[1:], true
 		g.blocker.Until = now.Add(h.spec.Limits.GateSettle.Duration()) // Each view with an outage restarts the wait.
 		if isOlderThanRun {
 			g.blocker.Why += ". An outage has held back this work since " + g.closedAt.UTC().Format(time.RFC3339)
 		}
 	case g.blocker != nil && now.Before(g.blocker.Until):
-		g.blocker.Lasting, g.blocker.Settling = false, true
+		g.blocker.Permanent, g.blocker.Settling = false, true
 	default:
 		g.blocker, g.closedAt = nil, time.Time{}
 	}

@@ -195,7 +195,7 @@ func (k *SetConfig) Gate(t *step.Task) *event.Blocker {
 	isAfterUnknown := after == 0
 	if isAfterUnknown && slices.ContainsFunc(k.spec.Initial.Unread, isDenied) {
 		blocker := health.MinISRUnknown(t.Topic)
-		blocker.Lasting = true // Waiting does not help: ballast lacks the permission to read the inherited value.
+		blocker.Permanent = true // Waiting does not help: ballast lacks the permission to read the inherited value.
 		return blocker
 	}
 	return k.health.PlannedMinISRGate(t.Topic, before, after)

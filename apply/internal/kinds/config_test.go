@@ -131,7 +131,7 @@ func TestAMinISRThatBallastCannotReadIsNotWaitedFor(t *testing.T) {
 	}{
 		"broker configs are denied": {
 			state.Unread{What: state.PartBrokerConfig, Cause: state.CauseUnauthorized},
-			"unknown, lasting",
+			"unknown, permanent",
 		},
 		"broker configs get no response": {state.Unread{What: state.PartBrokerConfig, Cause: state.CauseTimeout}, "unknown"},
 		"something else is denied":       {state.Unread{What: state.PartELR, Cause: state.CauseUnauthorized}, "unknown"},

@@ -112,20 +112,20 @@ func hasNewLeader(p *state.Partition, a *plans.Assignment, toElect state.BrokerI
 
 // Gate opens if the request changes only the order of the replicas, and the new leader is in sync.
 //
-// Otherwise the blocker is marked as lasting, so the run postpones the task at once. Waiting would delay the plan's
+// Otherwise the blocker is marked as permanent, so the run postpones the task at once. Waiting would delay the plan's
 // reassignment, which comes after the demotion and can be an urgent repair.
 func (k *Demote) Gate(t *step.Task) *event.Blocker {
 	tp, leader := t.Partition(), t.Move.After[0]
 	p := k.session.View.Partition(tp) // Check has found the partition.
 	switch {
 	case p.InFlight() && !k.session.OwnsMove(tp):
-		return k.health.RunningMove(tp).LastingIf(true)
+		return k.health.RunningMove(tp).PermanentIf(true)
 	case k.hasSentReassignment(tp), !state.SameSet(p.Target(), t.Move.After):
 		return event.PartitionBlocker("replicas_changed", tp, event.NoBroker, "Plan again.",
-			"its replicas have changed").LastingIf(true)
+			"its replicas have changed").PermanentIf(true)
 	case !slices.Contains(p.ISR, leader) || !k.session.View.Alive[leader]:
 		return event.PartitionBlocker(plans.GateInSync, tp, leader, event.CheckReplica,
-			"its new leader, broker %d, is out of sync", leader).LastingIf(true)
+			"its new leader, broker %d, is out of sync", leader).PermanentIf(true)
 	case k.isHandover(t):
 		return k.handoverGate(t)
 	}

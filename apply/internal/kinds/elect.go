@@ -77,7 +77,7 @@ func (k *ElectLeaders) Gate(t *step.Task) *event.Blocker {
 	if !slices.Contains(p.ISR, preferred) || !k.session.View.Alive[preferred] {
 		return event.PartitionBlocker(plans.GateInSync, t.Partition(), preferred, event.CheckReplica,
 			"its preferred leader, broker %d, is out of sync", preferred).
-			LastingIf(k.health.IsLost(p, preferred))
+			PermanentIf(k.health.IsLost(p, preferred))
 	}
 	return nil
 }

@@ -80,7 +80,7 @@ func TestTheStageAndGateOfAnElection(t *testing.T) {
 		"1,2":                 {step.StageCompleted, "open"},
 		"1,2 isr=2,1":         {step.StageNotStarted, "open"},
 		"1,2 isr=2":           {step.StageNotStarted, "in_sync"},
-		"1,2 isr=2 offline=1": {step.StageNotStarted, "in_sync, lasting"},
+		"1,2 isr=2 offline=1": {step.StageNotStarted, "in_sync, permanent"},
 		"1,2,3 adding=3":      {step.StageNotStarted, "foreign_move"},
 		"1,3":                 {step.StageConflict, "foreign_move"},
 	} {
@@ -216,7 +216,7 @@ func TestNewPartitionsWaitOnlyWhileThatCanHelp(t *testing.T) {
 	assert.Equal(t, "topic_still", GateOf(k.Gate(growth)), "metadata can lag")
 	assert.Contains(t, fmt.Sprint(k.Gate(growth)), "orders-0: it has 1 replica", "reason")
 	f.Advance(state.LagTimeout)
-	assert.Equal(t, "topic_still, lasting", GateOf(k.Gate(growth)), "later")
+	assert.Equal(t, "topic_still, permanent", GateOf(k.Gate(growth)), "later")
 	f.SetPartitions("1,2 adding=2")
 	f.Recorded.Moves[Orders0] = plans.Move{}
 	assert.Equal(t, "topic_still", GateOf(k.Gate(growth)), "during a move of ours")

@@ -126,13 +126,13 @@ func (k *AddPartitions) replicaCountBlocker(t *step.Task, topic *state.Topic) *e
 	if shown == planned {
 		return nil
 	}
-	// Lag stops being an explanation once the task has waited for state.LagTimeout. t.Blocker and t.BlockedSince
+	// isPermanent stops being an explanation once the task has waited for state.LagTimeout. t.Blocker and t.BlockedSince
 	// describe that wait as of the previous round.
-	isLasting := t.Blocker != nil && k.session.View.At.Sub(t.BlockedSince) >= state.LagTimeout
+	isPermanent := t.Blocker != nil && k.session.View.At.Sub(t.BlockedSince) >= state.LagTimeout
 	first := state.TopicPartition{Topic: t.Topic, Partition: 0}
 	return event.PartitionBlocker("topic_still", first, event.NoBroker, "Check why it was not moved.",
 		"it has %s, and Kafka gives new partitions the same number, not %d", phrase.Count(shown, "replica"), planned).
-		LastingIf(isLasting)
+		PermanentIf(isPermanent)
 }
 
 // Admit returns the next batch of tasks to start, and chooses the log dirs of their new replicas.

@@ -271,7 +271,7 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 		return step.NotStarted // The task waits for another one, so Read has not asked for its log dirs.
 	case isOfEarlierRun && !k.session.View.Alive[id]:
 		down := event.ClusterBlocker(stallGate, id, "Start it. Its move then continues.", "broker %d is down", id)
-		return step.InProgress(down.LastingIf(k.health.WasDead[id]))
+		return step.InProgress(down.PermanentIf(k.health.WasDead[id]))
 	case !k.brokers[id].responded:
 		return step.Unreadable("broker %d does not report its log dirs", id)
 	}
@@ -323,7 +323,7 @@ func (k *MoveLogDir) stall(m *dirMove) *event.Blocker {
 	}
 	stall := event.PartitionBlocker(stallGate, m.Partition(), m.replica.Broker,
 		"Check the logs of the broker. Retention stops for the replica until the move ends or is cancelled.",
-		"its move to %q has made no progress for %s", m.DirMove.To, phrase.Round(idle)).LastingIf(true)
+		"its move to %q has made no progress for %s", m.DirMove.To, phrase.Round(idle)).PermanentIf(true)
 	return withCeiling(k.session, stall, temporary.LogDirRateKey(m.replica.Broker))
 }
 
@@ -509,7 +509,7 @@ func (k *MoveLogDir) CancelUnsafe() (tried bool, err error) {
 		if len(refused) > 0 {
 			m.cancelRefused = event.PartitionBlocker(plans.GateDiskSpace, m.Partition(), m.replica.Broker,
 				"Act now: the move is throttled to the lowest rate, but not stopped.",
-				"%s, and %s", why, refused[0].Why).LastingIf(true)
+				"%s, and %s", why, refused[0].Why).PermanentIf(true)
 		}
 	}
 	return tried, nil

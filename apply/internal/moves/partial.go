@@ -61,7 +61,7 @@ func (k *Reassign) noteRefusedPlaceholders(tasks []*step.Task, errs []error) {
 		down := state.Without(m.Move.After, k.session.View.Live(m.Move.After))
 		if state.Overlap(down, k.spec.Plan.DrainedBrokers()) {
 			k.refusedPlaceholder = event.ClusterBlocker(plans.GateDiskSpace, event.NoBroker, "Plan again.",
-				"Kafka has refused to repair %s in part, so its whole repair needs the space", m.Partition()).LastingIf(true)
+				"Kafka has refused to repair %s in part, so its whole repair needs the space", m.Partition()).PermanentIf(true)
 		}
 	}
 }

@@ -21,7 +21,7 @@ import (
 // pauseBlocker returns the blocker of a task that waits for the end of the pause.
 func pauseBlocker(s *session.Session) *event.Blocker {
 	return event.ClusterBlocker(event.PauseGate, event.NoBroker, "", "copies and balancing are %s", s.Pause).
-		With(diag.Remedy{Purpose: "To end the pause", Command: phrase.UnpauseCommand}).LastingIf(true)
+		With(diag.Remedy{Purpose: "To end the pause", Command: phrase.UnpauseCommand}).PermanentIf(true)
 }
 
 // GateWithPause returns what a pending task must wait for, or nil. The argument gate is the method Gate of the

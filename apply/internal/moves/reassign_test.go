@@ -448,7 +448,7 @@ func TestAConflictBlamesAnotherToolOnlyIfTheJournalKnowsOwnMoves(t *testing.T) {
 
 func TestARefusedRepairInPartKeepsTheSpaceThatWritesNeed(t *testing.T) {
 	for response, want := range map[*kerr.Error]string{
-		kerr.InvalidReplicaAssignment: plans.GateDiskSpace + ", lasting",
+		kerr.InvalidReplicaAssignment: plans.GateDiskSpace + ", permanent",
 		kerr.NotController:            "open",
 	} {
 		t.Run(fmt.Sprint(response), func(t *testing.T) {

@@ -72,7 +72,7 @@ func (m *meter) checkStall(mv *move, p *state.Partition, wasDead map[state.Broke
 		return nil
 	}
 	blocker := m.explainStall(mv, p)
-	blocker.Lasting = true // Waiting will not help.
+	blocker.Permanent = true // Waiting will not help.
 	return blocker
 }
 

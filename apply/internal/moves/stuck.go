@@ -56,7 +56,7 @@ func (k *Reassign) findBlockedRepairs() blockedRepairs {
 		const why = "moves that are not in the journal wait for lost replicas of %s"
 		const advice = "A cancel would drop replicas that are in sync."
 		blocker := event.ClusterBlocker("foreign_move", event.NoBroker, advice, why, phrase.List("%s", partitions))
-		blocker.Lasting = true
+		blocker.Permanent = true
 		found.blocker = blocker.With(plans.ReplaceForeignMoves(repairs))
 	}
 	return found

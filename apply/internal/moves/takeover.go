@@ -195,7 +195,7 @@ func (k *Reassign) cancelOfEarlierStopsWrites(m *move, p *state.Partition) bool 
 // cannotReplace returns a blocker that leaves the choice to the user.
 func (k *Reassign) cannotReplace(tp state.TopicPartition, p *state.Partition) *event.Blocker {
 	if k.session.View.IsOpenRepair(tp) && state.CountWithout(p.ISR, p.Adding) < k.health.MinISR[tp.Topic] {
-		return k.health.RunningMove(tp).LastingIf(true) // Writes need the copies, so a cancel is no way on.
+		return k.health.RunningMove(tp).PermanentIf(true) // Writes need the copies, so a cancel is no way on.
 	}
 	const repair = "Bring that replica back, or declare replicas that include a new broker."
 	online := k.session.View.Online(p, p.Target())
@@ -207,10 +207,10 @@ func (k *Reassign) cannotReplace(tp state.TopicPartition, p *state.Partition) *e
 	// After a retarget, Kafka counts the inherited copies as old replicas, so a cancel would keep them.
 	if k.session.View.Inherited[tp] != nil {
 		const orCancel = " Or cancel the move with kafka-reassign-partitions, and apply again."
-		return blocker(repair+orCancel, "leave too many replicas").LastingIf(true)
+		return blocker(repair+orCancel, "leave too many replicas").PermanentIf(true)
 	}
 	discard := diag.Remedy{Purpose: "To discard the copies instead", Command: phrase.CancelCommand}
-	return blocker(repair, "drop a replica in sync that the plan keeps").With(discard).LastingIf(true)
+	return blocker(repair, "drop a replica in sync that the plan keeps").With(discard).PermanentIf(true)
 }
 
 // cancelsAtOnce reports whether the earlier move of m is cancelled even if m cannot start yet. Its copies would only
@@ -258,7 +258,7 @@ func (k *Reassign) cancelEarlier(moves []*move) error {
 		blocker := event.PartitionBlocker(takeoverGate, tp, event.NoBroker, "Correct that, and apply again.",
 			"its earlier move cannot be cancelled: %s", failure.Why)
 		blocker.Until = k.session.View.At.Add(cancelAgainAfter)
-		byPartition[tp].cancelRefused = blocker.LastingIf(true)
+		byPartition[tp].cancelRefused = blocker.PermanentIf(true)
 	}
 	return err
 }

@@ -59,10 +59,10 @@ func TestAHoldIsWrittenOnlyIfItIsSafe(t *testing.T) {
 		}, 0, "open"},
 		"refused": {func(f *Fixture) {
 			f.Stub.Response = &state.Error{Code: kerr.PolicyViolation.Code}
-		}, 1, "min_isr_hold, lasting"},
+		}, 1, "min_isr_hold, permanent"},
 		"changed by somebody": {func(f *Fixture) {
 			f.Recorded.Settings[OrdersMinISR] = temporary.Setting{Key: OrdersMinISR, Ours: []string{"1"}}
-		}, 0, "min_isr_hold, lasting"},
+		}, 0, "min_isr_hold, permanent"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := NewFixture(t, "1,2")
@@ -244,7 +244,7 @@ func TestAHoldThatSomebodyHasChangedStaysTheirs(t *testing.T) {
 	}
 	assert.Zero(t, f.Stub.Writes)
 	assert.Empty(t, f.Recorded.Settings, "records")
-	assert.Equal(t, "min_isr_hold, lasting", GateOf(f.Settings.Gate("late", OrdersMinISR, 1)))
+	assert.Equal(t, "min_isr_hold, permanent", GateOf(f.Settings.Gate("late", OrdersMinISR, 1)))
 	assert.Contains(t, f.Said(event.ThrottleLeft), "Kept", "report")
 }
 

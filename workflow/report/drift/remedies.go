@@ -14,9 +14,9 @@ import (
 	"ballast/state"
 )
 
-// This file finds the commands with which a report ends: one to keep the lasting differences, and one to undo them.
+// This file finds the commands with which a report ends: one to keep the permanent differences, and one to undo them.
 
-// SuggestKeep adds the import that writes the lasting differences into the files. Call it once r.Durable is complete.
+// SuggestKeep adds the import that writes the permanent differences into the files. Call it once r.Durable is complete.
 func (r *Report) SuggestKeep(d *config.Desired, s *state.Snapshot) {
 	isImported := map[config.Grantee]bool{}
 	for _, a := range d.Access(s.ACLs()) {
@@ -129,7 +129,7 @@ const (
 	maxSearchPlans = 16
 )
 
-// SuggestUndo adds the apply that undoes the lasting differences without deleting records. Call it once r.Durable is
+// SuggestUndo adds the apply that undoes the permanent differences without deleting records. Call it once r.Durable is
 // complete. planOf must return the plan that apply would make with the given targets.
 //
 // An exact target makes use of an old allow_data_loss, and a part of a plan can delete what the whole plan would not.
