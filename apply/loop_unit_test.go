@@ -348,12 +348,12 @@ func TestWhenARunGivesUp(t *testing.T) {
 		want  string
 	}{
 		"too long": {
-			[]*step.Task{{Turn: step.TooLong}, {Turn: step.AwaitsTask}, {Status: step.Succeeded}},
+			[]*step.Task{{WaitReason: step.ExceedsMaxDuration}, {WaitReason: step.AwaitsTask}, {Status: step.Succeeded}},
 			0,
 			"not finish in time",
 		},
-		"another one fits":      {[]*step.Task{{Turn: step.TooLong}, {}}, 0, ""},
-		"too long, at a gate":   {[]*step.Task{{Turn: step.TooLong, Blocker: &event.Blocker{}}}, 0, ""},
+		"another one fits":      {[]*step.Task{{WaitReason: step.ExceedsMaxDuration}, {}}, 0, ""},
+		"too long, at a gate":   {[]*step.Task{{WaitReason: step.ExceedsMaxDuration, Blocker: &event.Blocker{}}}, 0, ""},
 		"idle":                  {[]*step.Task{{}}, limit, ""},
 		"idle for too long":     {[]*step.Task{{}}, limit + 1, "could not start"},
 		"behind a long copy":    {[]*step.Task{{}, {Status: step.Submitted}}, limit + 1, ""},
@@ -405,7 +405,7 @@ func TestARunEndsWhenOnlyAClosedGateIsLeft(t *testing.T) {
 	changed := l.lastChange
 	f.Advance(time.Second)
 	require.NoError(t, l.finish())
-	l.tasks[0].Turn = step.AwaitsTask
+	l.tasks[0].WaitReason = step.AwaitsTask
 	require.NoError(t, l.start())
 	assert.Equal(t, changed, l.lastChange, "last change after an idle round")
 	assert.Equal(t, "open", GateOf(l.tasks[0].Blocker), "the gate of a blocked task")
@@ -442,7 +442,7 @@ func TestATaskStartsOnlyOnWhatThePlanAssumes(t *testing.T) {
 		later  step.Status
 	}{
 		"as assumed":        {func(*Fixture, *step.Task) {}, 1, step.Pending},
-		"blocked":           {func(_ *Fixture, t *step.Task) { t.Turn = step.AwaitsTask }, 0, step.Pending},
+		"blocked":           {func(_ *Fixture, t *step.Task) { t.WaitReason = step.AwaitsTask }, 0, step.Pending},
 		"just tried":        {func(f *Fixture, t *step.Task) { t.NextTry = f.View.At.Add(time.Second) }, 0, step.Pending},
 		"unanswered":        {func(_ *Fixture, t *step.Task) { t.Status = step.Submitted }, 0, step.Pending},
 		"not in metadata":   {func(f *Fixture, _ *step.Task) { f.View.Unconfirmed["orders"] = true }, 0, step.Pending},
@@ -691,7 +691,7 @@ func TestARunThatWouldTakeTooLongSaysHowMuchTimeIsLeft(t *testing.T) {
 		t.Run(fmt.Sprintf("elapsed=%v", elapsed), func(t *testing.T) {
 			f := NewFixture(t, "1,2")
 			l := loopOf(f, StepOf(plans.ElectLeaders))
-			l.tasks[0].Turn, f.MaxDuration = step.TooLong, 50*time.Second
+			l.tasks[0].WaitReason, f.MaxDuration = step.ExceedsMaxDuration, 50*time.Second
 			f.Advance(elapsed)
 			if want == "" {
 				require.NoError(t, l.checkDeadlines())

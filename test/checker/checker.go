@@ -251,7 +251,7 @@ func (c *Checker) Tick(v sandbox.View) func() {
 // Disturb implements sandbox.Observer. It records a fault or another client's write, so that ballast is not
 // blamed for the effects.
 func (c *Checker) Disturb(v sandbox.View, d sandbox.Disturbance) {
-	c.progress = v.Now() // After a new obstacle, ballast can wait for its timeouts again.
+	c.progress = v.Now() // After a new fault, ballast can wait for its timeouts again.
 	if d.Liveness {
 		c.livenessChanged = v.Now()
 	}

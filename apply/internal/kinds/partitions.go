@@ -126,7 +126,7 @@ func (k *AddPartitions) replicaCountBlocker(t *step.Task, topic *state.Topic) *e
 	if shown == planned {
 		return nil
 	}
-	// isPermanent stops being an explanation once the task has waited for state.LagTimeout. t.Blocker and t.BlockedSince
+	// Lag stops being an explanation once the task has waited for state.LagTimeout. t.Blocker and t.BlockedSince
 	// describe that wait as of the previous round.
 	isPermanent := t.Blocker != nil && k.session.View.At.Sub(t.BlockedSince) >= state.LagTimeout
 	first := state.TopicPartition{Topic: t.Topic, Partition: 0}

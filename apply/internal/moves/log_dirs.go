@@ -397,7 +397,7 @@ func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 		id := m.replica.Broker
 		to := k.disks.Dir(id, t.DirMove.To)
 		k.markIfTooLong(m, queued[id])
-		endsTooLate := t.Turn == step.TooLong
+		endsTooLate := t.WaitReason == step.ExceedsMaxDuration
 		if lacksSpace[to] {
 			continue
 		}
@@ -421,13 +421,13 @@ func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 	return start, nil
 }
 
-// markIfTooLong gives a move the turn TooLong if it would end after -max-duration, and otherwise takes that turn away.
-// The argument queued is how long the move must first wait for the other moves of its broker.
+// markIfTooLong gives a move the turn ExceedsMaxDuration if it would end after -max-duration, and otherwise takes that
+// turn away. The argument queued is how long the move must first wait for the other moves of its broker.
 func (k *MoveLogDir) markIfTooLong(m *dirMove, queued time.Duration) {
 	hasDeadline := k.session.TimeLeft() > 0
 	endsIn := queued + k.timeToCopy(m)
-	m.SetTurnIf(hasDeadline && endsIn > k.session.TimeLeft(), step.TooLong)
-	m.NeverFits = m.Turn == step.TooLong && k.timeToCopy(m) > k.session.MaxDuration
+	m.WaitIf(hasDeadline && endsIn > k.session.TimeLeft(), step.ExceedsMaxDuration)
+	m.NeverFits = m.WaitReason == step.ExceedsMaxDuration && k.timeToCopy(m) > k.session.MaxDuration
 }
 
 // timeToCopy estimates how long the rest of a move takes at the full throttle.

@@ -309,11 +309,11 @@ func TestOnlyMovesThatAreStillToStartShowAGateInThePace(t *testing.T) {
 		want          throttle.Limit
 	}{
 		"the first is ready":     {step.Task{}, held, ""},
-		"the other is blocked":   {held, step.Task{Turn: step.AwaitsTask}, throttle.ByGate},
+		"the other is blocked":   {held, step.Task{WaitReason: step.AwaitsTask}, throttle.ByGate},
 		"the other is in flight": {held, step.Task{Status: step.Submitted}, throttle.ByGate},
 		"a stalled copy": {
 			step.Task{Status: step.Submitted, Blocker: held.Blocker},
-			step.Task{Turn: step.AwaitsTask},
+			step.Task{WaitReason: step.AwaitsTask},
 			"",
 		},
 	} {

@@ -19,8 +19,8 @@ type queue struct {
 	front []*move
 	// back has the moves that setAside has taken out of the front. They have not started, and have no blocker.
 	back []*move
-	// isInBack is back as a set. A move's Turn cannot serve for that: it starts as FarBack, but the loop can overwrite
-	// it while the move is in the back.
+	// isInBack is back as a set. A move's WaitReason cannot serve for that: it starts as Queued, but the loop can
+	// overwrite it while the move is in the back.
 	isInBack map[*move]bool
 }
 
@@ -74,7 +74,7 @@ func (q *queue) setAside(candidates, chosen []*move) {
 	for i, m := range candidates {
 		isInMiddle := i >= keptFirst && i < len(candidates)-keptLast
 		wasSent := m.Ours
-		isUntouched := m.Turn == step.Next && !wasSent && !isChosen[m]
+		isUntouched := m.WaitReason == step.Ready && !wasSent && !isChosen[m]
 		isKeptForReceiver := false
 		for _, id := range m.receivers {
 			countPerReceiver[id]++
@@ -83,19 +83,19 @@ func (q *queue) setAside(candidates, chosen []*move) {
 			}
 		}
 		if isInMiddle && isUntouched && !isKeptForReceiver {
-			m.Turn = step.FarBack
+			m.WaitReason = step.Queued
 			q.back = append(q.back, m)
 			q.isInBack[m] = true
 		}
 	}
-	q.front = slices.DeleteFunc(q.front, func(m *move) bool { return m.Turn == step.FarBack })
+	q.front = slices.DeleteFunc(q.front, func(m *move) bool { return m.WaitReason == step.Queued })
 }
 
 // bringToFront undoes setAside. It is called whenever the loop checks all tasks.
 func (q *queue) bringToFront() {
 	for _, m := range q.back {
-		if m.Turn == step.FarBack {
-			m.Turn = step.Next
+		if m.WaitReason == step.Queued {
+			m.WaitReason = step.Ready
 		}
 	}
 	q.front, q.back = append(q.front, q.back...), nil

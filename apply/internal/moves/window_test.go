@@ -129,9 +129,9 @@ func TestAMoveIsTooLongOnlyIfNothingButTheTimeKeepsItBack(t *testing.T) {
 				f.Limits.MaxBatchPartitions = 0
 			}
 			m := moveOf(k, 0)
-			m.SetTurnIf(!c.tooLong, step.TooLong)
+			m.WaitIf(!c.tooLong, step.ExceedsMaxDuration)
 			assert.Len(t, k.window.choose([]*move{m}), c.starts)
-			assert.Equal(t, c.tooLong, m.Turn == step.TooLong, "too long")
+			assert.Equal(t, c.tooLong, m.WaitReason == step.ExceedsMaxDuration, "too long")
 		})
 	}
 }

@@ -30,7 +30,7 @@ type Poller struct {
 	jumpAfterActivity time.Duration
 	// longestJump limits every jump, so that the rehearsal notices a stalled copy in time.
 	longestJump time.Duration
-	// askedForReadBack is the result of wantsReadBack in the latest call of Hurry.
+	// askedForReadBack is the result of wantsReadBack in the latest call of ShortenInRehearsal.
 	askedForReadBack bool
 }
 
@@ -138,15 +138,15 @@ func (p *Poller) jump(quiet time.Duration) time.Duration {
 	return min(untilNoticed, allowed, p.longestJump)
 }
 
-// Hurry takes the wait that Next has just returned, and shortens it in a rehearsal. A rehearsal's rounds can be minutes
-// apart, which would delay two things that a real run does promptly:
+// ShortenInRehearsal takes the wait that Next has just returned, and shortens it in a rehearsal. A rehearsal's rounds
+// can be minutes apart, which would delay two things that a real run does promptly:
 //   - A move starts only after a later round has read its throttles back. So if this round wrote settings, the next
 //     round can come after LongestWait. See wantsReadBack.
 //   - Leaders can change again after untilElections, so the next round comes by then. The value 0 means that leaders
 //     can change now, which needs no early round.
 //
 // If both cases apply, the first one decides.
-func (p *Poller) Hurry(wait time.Duration, wroteSettings bool, untilElections time.Duration) time.Duration {
+func (p *Poller) ShortenInRehearsal(wait time.Duration, wroteSettings bool, untilElections time.Duration) time.Duration {
 	if !p.isRehearsal() {
 		return wait
 	}

@@ -20,6 +20,6 @@ func TestOnlyARehearsalAddsRoundsForThrottlesAndElections(t *testing.T) {
 		{poller: rehearsal, untilElections: time.Minute, want: time.Minute},
 		{poller: &Poller{Interval: time.Hour}, wroteSettings: true, untilElections: time.Minute, want: time.Hour},
 	} {
-		assert.Equal(t, round.want, round.poller.Hurry(time.Hour, round.wroteSettings, round.untilElections), "round %d", i)
+		assert.Equal(t, round.want, round.poller.ShortenInRehearsal(time.Hour, round.wroteSettings, round.untilElections), "round %d", i)
 	}
 }

@@ -57,13 +57,13 @@ type Task struct {
 	NextTry  time.Time
 
 	// The remaining fields are about two separate reasons to wait:
-	//   - It is not the task's turn, for example because the plan puts another task first. See Turn.
+	//   - It has a WaitReason, for example because the plan puts another task first.
 	//   - A gate is closed for the task, for example because a replica is out of sync. See Blocker. If the gate stays
 	//     closed for gate_timeout, or is not expected to open, the run postpones the task.
 
-	// Turn says what a pending task waits for, apart from its gates. The value Next means that there is no such wait.
-	Turn Turn
-	// NeverFits is true if Turn is TooLong, and even the whole of -max-duration is too short for the task.
+	WaitReason WaitReason
+	// NeverFits is true if WaitReason is ExceedsMaxDuration, and even the whole of -max-duration is too short for the
+	// task.
 	NeverFits bool
 	// UnmetNeed is a task that this one needs, and that has failed or was postponed.
 	UnmetNeed *Task
@@ -80,15 +80,15 @@ type Task struct {
 // SetStatus changes the task's status, and ends the waits that belong to the old status. It does nothing if the task
 // already has that status, or has finished.
 //
-// The turn AwaitsTask stays. It depends on the state of other tasks, and the loop ends it when it updates the
+// The reason AwaitsTask stays. It depends on the state of other tasks, and the loop ends it when it updates the
 // dependencies.
 func (t *Task) SetStatus(to Status) {
 	if !slices.Contains(transitions[t.Status], to) {
 		return
 	}
 	t.Status = to
-	if t.Turn != AwaitsTask {
-		t.Turn = Next
+	if t.WaitReason != AwaitsTask {
+		t.WaitReason = Ready
 	}
 	t.MismatchSince = time.Time{}
 	t.Late = false
@@ -113,15 +113,15 @@ func (t *Task) Finished() bool { return t.Status != Pending && t.Status != Submi
 func (t *Task) PreconditionMet() bool { return t.Seen == StageNotStarted }
 
 // Blocked reports whether the task waits for another task. It is unrelated to the field Blocker, which is about gates.
-func (t *Task) Blocked() bool { return t.Turn == AwaitsTask }
+func (t *Task) Blocked() bool { return t.WaitReason == AwaitsTask }
 
-// SetTurnIf starts or ends one kind of wait. If the condition holds, the task gets the given turn. If not, a task with
-// that turn goes back to Next, and a task with any other turn keeps it.
-func (t *Task) SetTurnIf(holds bool, turn Turn) {
+// WaitIf starts or ends one kind of wait. If the condition holds, the task gets the given reason. If not, a task with
+// that reason becomes Ready, and a task with any other reason keeps it.
+func (t *Task) WaitIf(holds bool, reason WaitReason) {
 	if holds {
-		t.Turn = turn
-	} else if t.Turn == turn {
-		t.Turn = Next
+		t.WaitReason = reason
+	} else if t.WaitReason == reason {
+		t.WaitReason = Ready
 	}
 }
 
