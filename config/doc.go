@@ -35,7 +35,7 @@
 //	topic_checks.go      reports settings that contradict each other
 //	read.go, convert.go  have the tools with which every block is read
 //
-// A configuration can come from a stranger's pull request, so it is not trusted:
+// A configuration can come from anybody's pull request, so it is not trusted:
 //
 //   - Package hclfile keeps the configuration from reading files outside its directory.
 //   - secrets.go hides passwords from expressions.

@@ -120,7 +120,7 @@ func (m *Merge) nextMerges(
 }
 
 // emptyBlocksNote says that new, empty principal blocks revoke nothing, or returns "" if there are none. Such a block
-// is the first step to revoke a stranger's grant, so its author may believe that the access has ended.
+// is the first step to revoke an undeclared principal's grant, so its author may believe that the access has ended.
 func emptyBlocksNote(base, head *declarations) string {
 	var names []string
 	for _, p := range head.Principals {

@@ -158,12 +158,12 @@ func TestWhichChangesByHandAreDifferences(t *testing.T) {
 
 func TestTheAdviceEndsWhatIsUndeclared(t *testing.T) {
 	for name, edit := range map[string]func(*state.Snapshot){
-		"a default quota":       func(s *state.Snapshot) { limitProducers(s, "User:*") },
-		"grants across teams":   addingACLs(readACL("User:shop", "pay.events"), readACL("User:shop", "pay.other")),
-		"a grant on all topics": addingACLs(readACL("User:shop", "*")),
-		"a stranger":            addingACLs(readACL("User:eve", "pay.events")),
-		"everybody":             addingACLs(readACL(state.AnyUser, "*")),
-		"a DENY":                addingACLs(denied(readACL(state.AnyUser, "pay.events"))),
+		"a default quota":         func(s *state.Snapshot) { limitProducers(s, "User:*") },
+		"grants across teams":     addingACLs(readACL("User:shop", "pay.events"), readACL("User:shop", "pay.other")),
+		"a grant on all topics":   addingACLs(readACL("User:shop", "*")),
+		"an undeclared principal": addingACLs(readACL("User:eve", "pay.events")),
+		"everybody":               addingACLs(readACL(state.AnyUser, "*")),
+		"a DENY":                  addingACLs(denied(readACL(state.AnyUser, "pay.events"))),
 	} {
 		for _, purpose := range []string{"To keep it", "To undo it"} {
 			t.Run(name+"/"+purpose, func(t *testing.T) {

@@ -1,4 +1,4 @@
-// Package budget limits the work of evaluating HCL. A configuration can come from a stranger's pull
+// Package budget limits the work of evaluating HCL. A configuration can come from anybody's pull
 // request, and 100 bytes of nested loops can describe any amount of work. A Budget counts values,
 // not time, so the same files pass or fail on every machine.
 //

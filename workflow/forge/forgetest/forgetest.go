@@ -60,9 +60,9 @@ type request struct {
 }
 
 type comment struct {
-	id, request  int
-	text         string
-	isOfStranger bool
+	id, request   int
+	text          string
+	isByOtherUser bool
 }
 
 type object = map[string]any
@@ -115,11 +115,11 @@ func (f *Forge) Merge(number int, commits ...string) {
 	f.requests[number-1].merged = commits
 }
 
-// Say adds a stranger's comment. The forge refuses to edit it.
+// Say adds another user's comment. The forge refuses to edit it.
 func (f *Forge) Say(number int, text string) {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
-	f.comments = append(f.comments, &comment{id: len(f.comments) + 1, request: number, text: text, isOfStranger: true})
+	f.comments = append(f.comments, &comment{id: len(f.comments) + 1, request: number, text: text, isByOtherUser: true})
 }
 
 // Comments returns what was posted on a pull request with the Token, the oldest first.
@@ -127,7 +127,7 @@ func (f *Forge) Comments(number int) (texts []string) {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	for _, c := range f.comments {
-		if c.request == number && !c.isOfStranger {
+		if c.request == number && !c.isByOtherUser {
 			texts = append(texts, c.text)
 		}
 	}
@@ -214,11 +214,11 @@ func (c call) getUser() any {
 	return c.user(false)
 }
 
-func (c call) user(isStranger bool) object {
+func (c call) user(isOtherUser bool) object {
 	switch {
-	case isStranger && c.kind == "gitlab":
+	case isOtherUser && c.kind == "gitlab":
 		return object{"id": 8, "username": "stranger"}
-	case isStranger:
+	case isOtherUser:
 		return object{"id": 8, "login": "stranger"}
 	case c.kind == "github":
 		return object{"id": 7, "login": "github-actions[bot]"}
@@ -313,7 +313,7 @@ func (c call) comment(comment *comment) object {
 	if c.kind == "gitlab" {
 		author = "author"
 	}
-	return object{"id": comment.id, "body": comment.text, author: c.user(comment.isOfStranger)}
+	return object{"id": comment.id, "body": comment.text, author: c.user(comment.isByOtherUser)}
 }
 
 func (c call) saveComment() any {
@@ -330,7 +330,7 @@ func (c call) saveComment() any {
 		c.forge.comments = append(c.forge.comments, &comment{id: id, request: c.number("number")})
 	}
 	saved := c.forge.comments[id-1]
-	if saved.isOfStranger {
+	if saved.isByOtherUser {
 		return http.StatusForbidden
 	}
 	saved.text = text

@@ -81,7 +81,7 @@ func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targe
 		changeable[item.Principal]++
 	}
 	opened, isLeftToTool := newOpenings(d, s), d.PrincipalsLeftToTool(s.ACLs())
-	r.AcceptStrangers = leaveToAnotherTool(d)
+	r.AcceptUndeclaredGrants = leaveToAnotherTool(d)
 	for i := range r.Principals {
 		g := &r.Principals[i]
 		g.isBallast = slices.Contains(own, g.Principal)
@@ -89,15 +89,15 @@ func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targe
 		var items []Item
 		for _, acl := range g.ACLs {
 			affected := affectedBy(d, acl, declaredIn[g.Principal])
-			isOfStranger := len(affected) == 0 && !g.isBallast
-			if isOfStranger {
+			hasUndeclaredPrincipal := len(affected) == 0 && !g.isBallast
+			if hasUndeclaredPrincipal {
 				affected = granteesIn(opened.teamsOf(acl), acl.Principal)
 			}
 			if len(affected) == 0 {
 				listed = append(listed, acl)
 			} else if first := slices.IndexFunc(affected, isGranteeTargeted); first >= 0 {
 				item := unmanagedDifference(acl, affected[first].Team)
-				item.IsOfStranger = isOfStranger && acl.Principal != state.AnyUser
+				item.HasUndeclaredPrincipal = hasUndeclaredPrincipal && acl.Principal != state.AnyUser
 				items = append(items, item)
 			}
 		}

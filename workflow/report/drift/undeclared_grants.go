@@ -106,8 +106,8 @@ func (o openings) coveredBy(r state.Resource) []managedTopic {
 	return all[first:end]
 }
 
-// leaveToAnotherTool returns the remedy that accepts the differences with IsOfStranger. The files may already have
-// its block for some topics.
+// leaveToAnotherTool returns the remedy that accepts the differences with HasUndeclaredPrincipal. The files may already
+// have its block for some topics.
 func leaveToAnotherTool(d *config.Desired) []diag.Remedy {
 	if d.IgnoredWarnings[config.CodeACLUndeclared] != nil {
 		const note = "If another tool manages these principals, add the topics to ignore_warning \"acl_undeclared\"."

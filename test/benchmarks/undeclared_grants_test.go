@@ -12,10 +12,10 @@ import (
 	"ballast/state"
 )
 
-// BenchmarkStrangers measures drift for 4,000 topics and 20,000 ACLs, of which the files declare all, or a fifth. It
+// BenchmarkUndeclaredGrants measures drift for 4,000 topics and 20,000 ACLs, of which the files declare all, or a fifth. It
 // fails if drift needs more than 1.3 times the CPU time of a baseline. That is drift with all ACLs declared, or the
 // build of ballast that BALLAST_BASELINE names, on the same files.
-func BenchmarkStrangers(b *testing.B) {
+func BenchmarkUndeclaredGrants(b *testing.B) {
 	const topics, teams, readersPerTopic = 4000, 40, 5
 	binary, otherBuild := build(b), os.Getenv("BALLAST_BASELINE")
 	withDeclaredReaders := func(declared int) *teamRepository {

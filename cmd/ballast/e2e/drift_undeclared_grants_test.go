@@ -17,7 +17,7 @@ import (
 
 const sharesACLs = `ignore_warning "acl_undeclared" {}`
 
-func TestWhichGrantsOfStrangersAreDifferences(t *testing.T) {
+func TestWhichGrantsOfUndeclaredPrincipalsAreDifferences(t *testing.T) {
 	allowed := func(op state.Operation) state.ACL {
 		acl := readACL("User:eve", "pay.events")
 		acl.Operation = op
@@ -62,13 +62,13 @@ func TestWhichGrantsOfStrangersAreDifferences(t *testing.T) {
 	}
 }
 
-func TestATopicThatNoBlockGrantsHasNoStrangers(t *testing.T) {
+func TestATopicThatNoBlockGrantsHasNoUndeclaredPrincipals(t *testing.T) {
 	b := importTeams(t, addingACLs(readACL("User:eve", "pay.events")))
 	require.NoError(t, os.Remove(filepath.Join(b.dir, "teams/pay/principals.hcl")))
 	b.ballast(exitDone, "User:eve", "drift")
 }
 
-func TestManyStrangersAreFoldedAndHideNothing(t *testing.T) {
+func TestManyUndeclaredPrincipalsAreFoldedAndHideNothing(t *testing.T) {
 	b := importTeams(t, func(s *state.Snapshot) {
 		for i := range 300 {
 			s.Access.ACLs = append(s.Access.ACLs, readACL(fmt.Sprint("User:app", 100+i), "pay.events"))
@@ -125,7 +125,7 @@ func TestAPendingRevocationIsNoDriftOfATeam(t *testing.T) {
 	b.ballast(exitDone, "1 pending change", "drift", "-target", "team.pay")
 }
 
-func TestAnotherTeamsErrorsHideNoStranger(t *testing.T) {
+func TestAnotherTeamsErrorsHideNoUndeclaredPrincipal(t *testing.T) {
 	b := importTeams(t, func(s *state.Snapshot) {
 		s.Access.ACLs = append(s.Access.ACLs, readACL("User:eve", "*"))
 		s.Topics = append(s.Topics, given.Topic("x", given.On(1, 2, 3)))
