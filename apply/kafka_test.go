@@ -159,7 +159,7 @@ func (r *realLab) plan(d *config.Desired) *plans.Plan {
 	require.NoError(r, err)
 	snap = temporary.WithoutHolds(snap, recorded.SortedSettings())
 	p := planner.Make(d, snap, planner.Options{
-		Tool: "test", MoveOwner: recorded.MoveOwner, InheritedCopies: recorded.InheritedCopies(snap),
+		Tool: "test", MoveOwner: recorded.MoveOwner, CarriedOverCopies: recorded.CarriedOverCopies(snap),
 	})
 	require.False(r, p.Errored, "%+v", p.Diagnostics)
 	return p

@@ -148,7 +148,7 @@ func TestARetargetedMoveIsCancelledBeforeItFillsADisk(t *testing.T) {
 	l.expectCancels(1)
 }
 
-func TestAnInheritedCopyIsThrottledAfterKafkaHasEndedItsMove(t *testing.T) {
+func TestAnCarriedOverCopyIsThrottledAfterKafkaHasEndedItsMove(t *testing.T) {
 	t.Parallel()
 	l := movingOrders(t, given.On(1), given.On(1, 4, 3))
 	require.NoError(l, l.StopBroker(3))

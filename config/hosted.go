@@ -10,9 +10,9 @@ import (
 // This file has the rules for hosted clusters, which are declared with place_replicas = false. Such a cluster
 // chooses brokers and leaders itself, so a declaration that asks for a placement is an error.
 
-// EffectiveSnapshot returns the snapshot that plans and reports should use. It returns s.Hosted() for a hosted
-// cluster, and s itself for any other.
-func (c *Cluster) EffectiveSnapshot(s *state.Snapshot) *state.Snapshot {
+// TreatDenialsAsNotOfferedIfHosted returns the snapshot that plans and reports should use. It returns s.Hosted() for a
+// hosted cluster, and s itself for any other.
+func (c *Cluster) TreatDenialsAsNotOfferedIfHosted(s *state.Snapshot) *state.Snapshot {
 	if c.Hosted {
 		return s.Hosted()
 	}

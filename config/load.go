@@ -41,9 +41,9 @@ type Options struct {
 	// Offline is for commands that never connect. They run on files that nobody has reviewed, so they evaluate
 	// no password, no sensitive variable and no call of env.
 	Offline bool
-	// HasOwnLogin means that the caller replaces the cluster block's sasl, tls and properties_file. These then need
-	// no variable and no file. Of them, Desired.Cluster shows only whether there is a tls block.
-	HasOwnLogin bool
+	// CallerSuppliesLogin means that the caller replaces the cluster block's sasl, tls and properties_file. These then
+	// need no variable and no file. Of them, Desired.Cluster shows only whether there is a tls block.
+	CallerSuppliesLogin bool
 
 	// Commit is nil, or has the files of the directory as they are in a git commit. With a Commit, only its files
 	// decide what is declared, while Vars, VarFiles, Env and the files on the disk affect only the cluster block.

@@ -114,10 +114,10 @@ func (l *loader) decideValue(v *variable) (forOtherBlocks cty.Value, exists bool
 }
 
 // readSensitiveVariables decides the values of the sensitive variables, which only the cluster block sees.
-// With Options.Offline or HasOwnLogin they stay unknown. So does a variable that only other clusters use, because
-// a CI job has only the secrets of its own cluster.
+// With Options.Offline or CallerSuppliesLogin they stay unknown. So does a variable that only other clusters use,
+// because a CI job has only the secrets of its own cluster.
 func (l *loader) readSensitiveVariables() {
-	if l.options.Offline || l.options.HasOwnLogin {
+	if l.options.Offline || l.options.CallerSuppliesLogin {
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.variables)) {

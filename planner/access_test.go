@@ -93,7 +93,7 @@ func TestAMergeChangesOnlyTheACLsOfItsKeys(t *testing.T) {
 	for want, key := range map[string]plans.Key{
 		"+new":  plans.ACLKey(reads("User:app", "new")),
 		"-old":  plans.ACLKey(reads("User:app", "old")),
-		"-left": plans.AbsentKey("User:gone"),
+		"-left": plans.AbsentPrincipalKey("User:gone"),
 	} {
 		t.Run(want, func(t *testing.T) {
 			p := merged(d, s, key)
@@ -104,12 +104,12 @@ func TestAMergeChangesOnlyTheACLsOfItsKeys(t *testing.T) {
 
 	// ACLs that cannot be read stop only a merge that needs them.
 	s.Access = &state.Access{Authorizer: true, Unreadable: "denied"}
-	diagnostic(t, merged(d, s, plans.AbsentKey("User:gone")), "acls_unreadable")
+	diagnostic(t, merged(d, s, plans.AbsentPrincipalKey("User:gone")), "acls_unreadable")
 	noErrors(t, planner.Make(d, s, planner.Options{Scope: plans.OnlyKeys(nil, "principal.User:app")}))
 
 	// Without an authorizer, an absent principal has nothing to lose.
 	s.Access = &state.Access{}
-	noErrors(t, merged(d, s, plans.AbsentKey("User:gone")))
+	noErrors(t, merged(d, s, plans.AbsentPrincipalKey("User:gone")))
 }
 
 func TestAChangeOfAccessIsEvaluatedByItsEffect(t *testing.T) {

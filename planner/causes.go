@@ -116,7 +116,7 @@ func otherCause(c *clusterModel, t *topicModel, known []plans.Address) plans.Add
 	switch {
 	case len(known) > 0:
 		return known[0]
-	case c.config.Balance != nil:
+	case c.scopedConfig.Balance != nil:
 		return plans.BalanceAddress
 	}
 	return plans.TopicAddress(t.name)
@@ -128,7 +128,7 @@ func causeInFlight(c *clusterModel, t *topicModel, p *state.Partition, ours bool
 	if !t.planned() {
 		return ""
 	}
-	isGone := func(id state.BrokerID) bool { return c.declared.DeclaredBroker(id).Dead }
+	isGone := func(id state.BrokerID) bool { return c.fullConfig.DeclaredBroker(id).Dead }
 	if plans.IsOpenRepair(c.snapshot, p) && (t.awaitsSpace[p.ID] || slices.ContainsFunc(p.Target(), isGone)) {
 		return "" // The move has made its copies, and does not end by itself.
 	}
@@ -155,7 +155,7 @@ func causeInFlight(c *clusterModel, t *topicModel, p *state.Partition, ours bool
 		return ""
 	case t.startsMoves():
 		return plans.TopicAddress(t.name)
-	case c.config.Balance != nil && ours && onlyReplaces:
+	case c.scopedConfig.Balance != nil && ours && onlyReplaces:
 		return plans.BalanceAddress
 	}
 	return ""

@@ -125,7 +125,7 @@ func (r configResolver) afterChanges(t *topicModel, changes []plans.ConfigChange
 	}
 	steps := make([]plans.StepConfig, len(changes))
 	for i := range changes {
-		steps[i] = changes[i].Step()
+		steps[i] = changes[i].OverrideChange()
 	}
 	return r.afterStep(live, steps)
 }

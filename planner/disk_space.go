@@ -34,7 +34,7 @@ func placementDisk(c *clusterModel, b *brokerModel, use diskUse, l *layout) *pla
 		disk.LogDirCapacities = lists.Map(l.OpenDirs(), func(d *logdirs.Dir) int64 { return d.Total })
 	}
 	disk.Cordoned = b.cordonedCapacity()
-	if c.config.Balance.Uses(config.ByDisk) {
+	if c.scopedConfig.Balance.Uses(config.ByDisk) {
 		disk.NeededSoon = spaceNeededSoon(c, b.ID)
 	}
 	return disk

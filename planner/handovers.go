@@ -14,9 +14,9 @@ import (
 // the speed of their copies. A handover lets another replica lead during the copy. For the move [1 2 3] -> [2 3 4],
 // apply first submits [2 1 3] and elects broker 2. Broker 4 then fetches from broker 2.
 
-// planHandovers moves leaderships to other replicas before the copies start, if that shortens the run. It sets Interim
-// and Handover of the assignments. The final replicas and leaders stay as planned.
-func planHandovers(c *clusterModel, topics []*topicModel) {
+// planLeaderHandovers moves leaderships to other replicas before the copies start, if that shortens the run. It sets
+// Interim and Handover of the assignments. The final replicas and leaders stay as planned.
+func planLeaderHandovers(c *clusterModel, topics []*topicModel) {
 	var moves []*move
 	for _, t := range topics {
 		ofTopic := movesOf(c, t)
@@ -33,7 +33,7 @@ func planHandovers(c *clusterModel, topics []*topicModel) {
 	scheduled := lists.Map(moves, func(m *move) *schedule.Move { return &m.Move })
 	// Package schedule names moves and brokers by their indexes.
 	successors := func(moveIndex int) []int32 { return successorIndexes(c, moves[moveIndex]) }
-	limits := plans.LimitsOf(c.config.Apply)
+	limits := plans.LimitsOf(c.scopedConfig.Apply)
 	handovers := schedule.Handovers(scheduled, successors, len(c.brokers), limits)
 	// The elections delay the copies. Do without handovers if a disk would fill meanwhile.
 	delay := cappedDuration(runMargin * limits.ElectionSeconds(len(handovers)))
@@ -68,7 +68,7 @@ func successorsOf(c *clusterModel, m *move) []state.BrokerID {
 	}
 	// The planned leader cannot lead yet, as in [1 2 3] -> [4 2 3]. Broker 2 or 3 can stand in for it, but only if
 	// broker 1 is draining and the user has not said which brokers should lead.
-	if hasLeaderRule(c, m.topic, p.ID) || !c.declared.DeclaredBroker(p.Leader).Drain {
+	if hasLeaderRule(c, m.topic, p.ID) || !c.fullConfig.DeclaredBroker(p.Leader).Drain {
 		return nil
 	}
 	return staying
@@ -82,7 +82,7 @@ func successorsOf(c *clusterModel, m *move) []state.BrokerID {
 func canReorderReplicas(c *clusterModel, p *state.Partition, replicas []state.BrokerID) bool {
 	for _, id := range replicas {
 		b := c.broker(id)
-		staysCordoned := b.Cordoned && !c.declared.DeclaredBroker(id).Drain
+		staysCordoned := b.Cordoned && !c.fullConfig.DeclaredBroker(id).Drain
 		if b.ReplicaState(p) != state.InSync || staysCordoned {
 			return false
 		}
@@ -93,7 +93,7 @@ func canReorderReplicas(c *clusterModel, p *state.Partition, replicas []state.Br
 // hasLeaderRule reports whether the configuration says which brokers should lead a partition.
 func hasLeaderRule(c *clusterModel, t *topicModel, partition int32) bool {
 	// Read the topic's block directly, because t.want can be nil if -target leaves the topic out.
-	if prefersOrPinsLeader(c.declared.Topic(t.name), partition) {
+	if prefersOrPinsLeader(c.fullConfig.Topic(t.name), partition) {
 		return true
 	}
 	// A topic without a block can get rules from a defaults block with undeclared = true. Those rules are in t.want.

@@ -13,7 +13,7 @@ import (
 )
 
 // This file counts what each log dir holds, and lets package logdirs choose the log dir of each replica. That is the
-// last stage of placement. findOverflow and placementBrokers also use the layouts, before placement.
+// last stage of placement. markReplicasThatFitNoLogDir and placementBrokers also use the layouts, before placement.
 
 // layout is what the log dirs of one broker hold. If a broker reports no log dirs, Dirs has a single log dir whose
 // path is "", which stands for the broker's whole disk.
@@ -84,8 +84,8 @@ func newLayouts(c *clusterModel, topics []*topicModel, wanted func(*brokerModel)
 // newLayout returns the layout of a broker, without any replicas yet.
 func newLayout(c *clusterModel, b *brokerModel, use diskUse) *layout {
 	l := &layout{owner: b, use: use, choosesDirs: b.Alive && (len(b.LogDirs) > 1 || b.drainsLogDir())}
-	l.Headroom = max(1, c.config.Apply.DiskHeadroom)
-	l.ByShare = c.config.Balance.Uses(config.ByDisk)
+	l.Headroom = max(1, c.scopedConfig.Apply.DiskHeadroom)
+	l.ByShare = c.scopedConfig.Balance.Uses(config.ByDisk)
 	l.Fixed = c.snapshot.FixedLogDirs && len(b.LogDirs) > 1
 	for _, d := range b.LogDirs {
 		dir := &logdirs.Dir{Path: d.Path, Closed: !d.AcceptsReplicas(), Drains: b.logDirBlocks.At(d.Path).Drain}
@@ -187,10 +187,10 @@ func addStayingReplica(c *clusterModel, l *layout, t *topicModel, p *state.Parti
 	switch {
 	case destination != nil:
 		l.addRunningDirMove(tp, p, dir, destination)
-	case dir.Drains && t.isOnExcludeList(c.config):
+	case dir.Drains && t.isOnExcludeList(c.scopedConfig):
 		l.stays = append(l.stays, tp)
 	default:
-		movable := p.Size.Known && balanceCanMove(c.config, t)
+		movable := p.Size.Known && balanceCanMove(c.scopedConfig, t)
 		replica := &logdirs.Replica{TopicPartition: tp, Size: p.Size.Bytes, From: dir, To: dir, Movable: movable}
 		replica.Growth = t.growthOf(p.ID)
 		l.Replicas = append(l.Replicas, replica)
@@ -327,7 +327,7 @@ func placeInLogDirs(c *clusterModel, topics []*topicModel, p *plans.Plan, ours f
 		}
 	}
 	if len(balanced) > 0 {
-		logdirs.Balance(balanced, c.config.Balance.Tolerance, copyBudgetLeft(c, p))
+		logdirs.Balance(balanced, c.scopedConfig.Balance.Tolerance, copyBudgetLeft(c, p))
 	}
 	planFirstStages(c, topics, layouts)
 	// To make all copies fit, orderForSpace can send some to other log dirs. Apply runs the moves between log dirs
@@ -352,7 +352,7 @@ func placeInLogDirs(c *clusterModel, topics []*topicModel, p *plans.Plan, ours f
 func awaitsDirMove(c *clusterModel, move plans.LogDirMove, ours func(state.AlterLogDir) bool) bool {
 	isOurs := ours != nil && ours(move.Request())
 	servesDrain := move.Cause == plans.BrokerAddress(move.Broker) // See layout.move.
-	servesBalance := isOurs && c.config.Balance != nil
+	servesBalance := isOurs && c.scopedConfig.Balance != nil
 	return servesDrain || servesBalance
 }
 
@@ -363,17 +363,17 @@ func withChoiceOfDirs(layouts []*layout) []*layout {
 
 // balancesLogDirs reports whether the plan evens out the log dirs of a broker.
 func balancesLogDirs(c *clusterModel, l *layout, p *plans.Plan) bool {
-	balancing := c.config.Balance.Uses(config.ByDisk) && p.Balance != nil && len(p.Balance.PausedFor) == 0
+	balancing := c.scopedConfig.Balance.Uses(config.ByDisk) && p.Balance != nil && len(p.Balance.PausedFor) == 0
 	return balancing && !c.snapshot.FixedLogDirs && !l.owner.drains
 }
 
 // copyBudgetLeft returns the bytes of max_copy that the balance between brokers has not used. Call it only
 // if the plan balances, so that p.Balance is set.
 func copyBudgetLeft(c *clusterModel, p *plans.Plan) int64 {
-	if c.config.Balance.MaxCopy == nil {
+	if c.scopedConfig.Balance.MaxCopy == nil {
 		return math.MaxInt64
 	}
-	return *c.config.Balance.MaxCopy - p.Balance.Bytes
+	return *c.scopedConfig.Balance.MaxCopy - p.Balance.Bytes
 }
 
 // recordLayout writes the decisions for one broker into the plan. It adds to l.stays the replicas that could not
@@ -424,9 +424,9 @@ func summarizeLogDirs(c *clusterModel, layouts []*layout, p *plans.Plan) {
 	}
 }
 
-// findOverflow marks the replicas in draining log dirs that fit into no other log dir of their broker, or would
-// overfill one. It runs before placement, which then moves them to other brokers.
-func findOverflow(c *clusterModel, topics []*topicModel) {
+// markReplicasThatFitNoLogDir marks the replicas in draining log dirs that fit into no other log dir of their broker,
+// or would overfill one. It runs before placement, which then moves them to other brokers.
+func markReplicasThatFitNoLogDir(c *clusterModel, topics []*topicModel) {
 	canLeaveBroker := func(r *logdirs.Replica) bool {
 		t := topicNamed(topics, r.Topic)
 		eligible := c.ids(c.eligible(t.want))

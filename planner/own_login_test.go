@@ -35,7 +35,7 @@ absent_principal "User:admin" {}
 		s.Access.ACLs = append(s.Access.ACLs, acl)
 	}
 	diagnostics := func(vars ...string) string {
-		o := config.Options{HasOwnLogin: true, Vars: vars, Edited: map[string][]byte{"main.hcl": []byte(files)}}
+		o := config.Options{CallerSuppliesLogin: true, Vars: vars, Edited: map[string][]byte{"main.hcl": []byte(files)}}
 		loaded := config.Load(t.TempDir(), o)
 		require.Empty(t, loaded.Diagnostics)
 		return fmt.Sprint(planner.Make(loaded.Desired, s, planner.Options{}).Diagnostics)
@@ -81,7 +81,7 @@ func TestOnlyAGuessedUserCanLeaveWithConsent(t *testing.T) {
 				%s "User:old" { %s }
 			`, c.user, c.block, c.consent)
 			loaded := config.Load(t.TempDir(), config.Options{
-				Offline: true, HasOwnLogin: c.login == "operator", Edited: map[string][]byte{"main.hcl": []byte(files)},
+				Offline: true, CallerSuppliesLogin: c.login == "operator", Edited: map[string][]byte{"main.hcl": []byte(files)},
 			})
 			require.False(t, diag.HasErrors(loaded.Diagnostics), "%v", loaded.Diagnostics)
 			s := given.Cluster(1, 0, given.Topic("shop.orders", given.On(1)))

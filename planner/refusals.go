@@ -183,7 +183,7 @@ func checkHostedFactor(c *clusterModel, t *topicModel) {
 		t.reject("needs_placement", t.source("replication_factor"),
 			fmt.Sprintf("Topic %q has %s, but replication_factor is %d",
 				t.name, phrase.Count(live, "replica"), t.want.ReplicationFactor),
-			fmt.Sprintf("With %s, ballast moves no replicas. %s", c.config.Cluster.HostedLine(), config.NotHostedAdvice),
+			fmt.Sprintf("With %s, ballast moves no replicas. %s", c.scopedConfig.Cluster.HostedLine(), config.NotHostedAdvice),
 			diag.Remedy{
 				Purpose: "To keep the topic's replicas",
 				In:      "its block",

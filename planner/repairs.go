@@ -157,7 +157,7 @@ func unrepairedFacts(c *clusterModel, topics []*topicModel, layouts []*layout) (
 
 // fitsWithoutHeadroom reports whether disk_headroom = 1 could make room for another copy of a partition.
 func fitsWithoutHeadroom(c *clusterModel, layouts []*layout, t *topicModel, p *state.Partition) bool {
-	size, headroom := p.Size.Bytes, c.config.Apply.DiskHeadroom
+	size, headroom := p.Size.Bytes, c.scopedConfig.Apply.DiskHeadroom
 	for _, at := range c.eligible(t.want) {
 		for _, dir := range layouts[at].OpenDirs() {
 			free, needed := dir.FreeForCopies(), max(state.DiskNeeded(size, headroom), size+state.MinFree(dir.Total, headroom))

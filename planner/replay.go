@@ -207,15 +207,15 @@ func (r *replay) snapshotAfter(p *plans.Plan) *state.Snapshot {
 	for i := range p.Steps {
 		r.apply(&p.Steps[i])
 	}
-	return r.complete(p)
+	return r.snapshotWithAllChanges(p)
 }
 
-// complete returns the cluster after a plan whose steps have gone through r.apply. Every prediction of a plan's result
-// comes from here.
+// snapshotWithAllChanges returns the cluster after a plan whose steps have gone through r.apply. Every prediction of a
+// plan's result comes from here.
 //
-// r.apply leaves out log dirs, ACLs, and values such as quotas. complete takes these from the plan's lists of changes,
-// instead of from its steps.
-func (r *replay) complete(p *plans.Plan) *state.Snapshot {
+// r.apply leaves out log dirs, ACLs, and values such as quotas. This method takes these from the plan's lists of
+// changes, instead of from its steps.
+func (r *replay) snapshotWithAllChanges(p *plans.Plan) *state.Snapshot {
 	for _, change := range p.Changes {
 		for _, a := range change.Assignments {
 			for _, dir := range a.LogDirs {

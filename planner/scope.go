@@ -189,7 +189,7 @@ func warnPartial(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagno
 	if undrained := c.brokersWhere(isUndrained); len(undrained) > 0 {
 		detail += fmt.Sprintf("\nThis plan does not drain %s.", phrase.Brokers(c.ids(undrained)))
 	}
-	if len(c.config.Policies) > 0 {
+	if len(c.scopedConfig.Policies) > 0 {
 		detail += "\nYour policy blocks are checked only against this part of the plan."
 	}
 	r.warn("partial_plan", "", diag.Source{}, "This is a partial plan", detail)

@@ -19,11 +19,11 @@ import (
 func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*clusterModel, []*topicModel) {
 	c := newClusterModel(withinScope(d, scope), s)
 	c.scope = scope
-	c.declared = d
+	c.fullConfig = d
 	for _, block := range d.Brokers {
 		restrictBrokerOutsideScope(c, block)
 	}
-	topics := selectTopics(c.config, s)
+	topics := selectTopics(c.scopedConfig, s)
 	for _, t := range topics {
 		t.unmoved = scope.IsUnmoved(t.name)
 		if skipsDeclaration(scope, t.name) {
@@ -57,7 +57,7 @@ func skipsDeclaration(scope plans.Scope, topic string) bool {
 // the scope. For example, if a drain is outside of the scope, the broker keeps its replicas but gets no new ones.
 func restrictBrokerOutsideScope(c *clusterModel, wholeBlock config.Broker) {
 	b := c.broker(wholeBlock.ID)
-	scopedBlock := c.config.DeclaredBroker(wholeBlock.ID) // This copy asks only for the changes in the scope.
+	scopedBlock := c.scopedConfig.DeclaredBroker(wholeBlock.ID) // This copy asks only for the changes in the scope.
 	mustBeEmptied := wholeBlock.Drain || wholeBlock.Dead
 	isEmptiedByPlan := scopedBlock.Drain || scopedBlock.Dead
 	if mustBeEmptied && !isEmptiedByPlan {
@@ -119,7 +119,7 @@ func isAffectedByOtherBlocks(c *clusterModel, t *topicModel) bool {
 	if t.live == nil {
 		return false // The topic does not exist, so it has no replicas.
 	}
-	return isOnBrokerInScope(c, t) || c.config.Balance != nil
+	return isOnBrokerInScope(c, t) || c.scopedConfig.Balance != nil
 }
 
 // withoutDeclaredCounts returns a copy of a topic's block that declares neither a partition count nor a replication
@@ -134,7 +134,7 @@ func withoutDeclaredCounts(block config.Topic) *config.Topic {
 // isOnBrokerInScope reports whether a topic has a replica on a broker whose block is in the scope. A replica that is
 // already leaving counts, so that the plan waits for its move.
 func isOnBrokerInScope(c *clusterModel, t *topicModel) bool {
-	for _, b := range c.config.Brokers {
+	for _, b := range c.scopedConfig.Brokers {
 		isOnBroker := func(p state.Partition) bool { return slices.Contains(p.Replicas, b.ID) }
 		if c.scope.Has(plans.BrokerAddress(b.ID)) && slices.ContainsFunc(t.livePartitions(), isOnBroker) {
 			return true

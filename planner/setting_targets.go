@@ -65,7 +65,7 @@ func settingsOf(t *topicModel, targetSetting string) (keys []plans.Key) {
 // The cause can be that a block changes both numbers, and -target names only one of them. The function then returns
 // the target of the other number. It returns "" if no further target helps.
 func missingTargetForMinISR(c *clusterModel, t *topicModel, factor, minISR int) string {
-	block := c.declared.Topic(t.name)
+	block := c.fullConfig.Topic(t.name)
 	isWholeTopicInScope := t.keys == nil
 	if isWholeTopicInScope || c.scope.IsMerge || block == nil {
 		return ""

@@ -44,7 +44,7 @@ func isUnmanagedTopic(t *topicModel) bool {
 
 // countLeftAlone returns Plan.UndeclaredLeftAlone.
 func countLeftAlone(c *clusterModel, topics []*topicModel) (n int) {
-	drains := slices.ContainsFunc(c.declared.Brokers, func(b config.Broker) bool {
+	drains := slices.ContainsFunc(c.fullConfig.Brokers, func(b config.Broker) bool {
 		return b.Drain || slices.ContainsFunc(b.LogDirs, func(d config.LogDir) bool { return d.Drain })
 	})
 	for _, t := range topics {
@@ -63,7 +63,7 @@ func drainedWithoutBlock(c *clusterModel, p *plans.Plan) (names []string) {
 	}
 	for i := range p.Changes {
 		change := &p.Changes[i]
-		if !c.declared.Mentions(change.Topic) && slices.ContainsFunc(change.Assignments, drains) {
+		if !c.fullConfig.Mentions(change.Topic) && slices.ContainsFunc(change.Assignments, drains) {
 			names = append(names, change.Topic)
 		}
 	}

@@ -53,7 +53,7 @@ func demotionList(c *clusterModel, t *topicModel, p *state.Partition, after []st
 // refuses that list under the drain's cordon, and only the step of a demotion lifts the cordon. A broker without one
 // counts too, because a run first restores the cordon that a killed run has lifted.
 func reordersBesideDrain(c *clusterModel, p *state.Partition, after []state.BrokerID) bool {
-	drains := func(id state.BrokerID) bool { return c.declared.DeclaredBroker(id).Drain }
+	drains := func(id state.BrokerID) bool { return c.fullConfig.DeclaredBroker(id).Drain }
 	onlyReorders := !p.InFlight() && !slices.Equal(p.Replicas, after) && state.SameSet(p.Replicas, after)
 	return onlyReorders && slices.Contains(p.ISR, after[0]) && slices.ContainsFunc(after, drains)
 }
@@ -84,13 +84,13 @@ func interimOrder(topo *topology, p *state.Partition, after []state.BrokerID) []
 	return nil
 }
 
-// keepInterimLeaders lets the leader that a demotion elects stay the leader, for partitions that are already moving.
-// It does so by replacing the planned list in t.after with the list of the demotion.
+// keepLeadersElectedByDemotion lets the leader that a demotion elects stay the leader, for partitions that are already
+// moving. It does so by replacing the planned list in t.after with the list of the demotion.
 //
 // For example, broker 1 has leaders = false, and a running move to [1 2 4] still copies to broker 4. Placement has
 // planned [4 2 1]. Broker 4 cannot lead yet, so the demotion submits [2 4 1] and elects broker 2. To reach [4 2 1],
 // apply would have to wait for the copy and then elect broker 4. With [2 4 1] as the planned list, it needs neither.
-func keepInterimLeaders(c *clusterModel, t *topicModel) {
+func keepLeadersElectedByDemotion(c *clusterModel, t *topicModel) {
 	if !t.changeable() || mayRequirePlannedLeaders(c, t) {
 		return
 	}
@@ -111,7 +111,7 @@ func keepInterimLeaders(c *clusterModel, t *topicModel) {
 //   - The balance block is in the scope.
 //   - The topic's leaders block has required = true.
 func mayRequirePlannedLeaders(c *clusterModel, t *topicModel) bool {
-	return t.startsMoves() || c.config.Balance != nil || (t.want != nil && t.want.Leaders.Required)
+	return t.startsMoves() || c.scopedConfig.Balance != nil || (t.want != nil && t.want.Leaders.Required)
 }
 
 // canKeepDemotionList reports whether the list of a demotion could replace the planned list of a partition, and
@@ -150,19 +150,19 @@ func markReplacement(c *clusterModel, t *topicModel, p *state.Partition, a *plan
 // runningMove describes a move for which ownsMove is true.
 func (c *clusterModel) runningMove(t *topicModel, p *state.Partition) plans.RunningMove {
 	return plans.RunningMove{
-		Partition: p,
-		Inherited: c.inheritedCopies[state.TopicPartition{Topic: t.name, Partition: p.ID}],
-		IsOnline:  func(id state.BrokerID) bool { return c.broker(id).ReplicaState(p).Online() },
+		Partition:   p,
+		CarriedOver: c.carriedOverCopies[state.TopicPartition{Topic: t.name, Partition: p.ID}],
+		IsOnline:    func(id state.BrokerID) bool { return c.broker(id).ReplicaState(p).Online() },
 	}
 }
 
-// withInheritedCopies returns a snapshot in which inherited copies count as being added, instead of lagging. For
-// example, a move that still copies to broker 4 is replaced by a move to brokers 4 and 5. The new move inherits the
+// withCarriedOverCopies returns a snapshot in which carried-over copies count as being added, instead of lagging. For
+// example, a move that still copies to broker 4 is replaced by a move to brokers 4 and 5. The new move carries over the
 // copy on broker 4, but Kafka shows only broker 5 as being added.
 // The function considers only the copies that are in the target of a running move.
-func withInheritedCopies(s *state.Snapshot, inherited map[state.TopicPartition][]state.BrokerID) *state.Snapshot {
+func withCarriedOverCopies(s *state.Snapshot, carriedOver map[state.TopicPartition][]state.BrokerID) *state.Snapshot {
 	kept := map[state.TopicPartition][]state.BrokerID{}
-	for tp, brokers := range inherited {
+	for tp, brokers := range carriedOver {
 		if p := s.Partition(tp); p != nil && p.InFlight() {
 			isInTarget := func(id state.BrokerID) bool { return slices.Contains(p.Target(), id) }
 			kept[tp] = lists.Filter(brokers, isInTarget)
@@ -178,8 +178,8 @@ func revertsDrain(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	if !c.ownsMove(t, p) {
 		return false
 	}
-	if c.runningMove(t, p).Inherited != nil {
-		return false // A cancel would keep the inherited copies, and so raise the replication factor.
+	if c.runningMove(t, p).CarriedOver != nil {
+		return false // A cancel would keep the carried-over copies, and so raise the replication factor.
 	}
 	if len(p.Adding) != len(p.Removing) {
 		return false // The move also changes the replication factor, and a cancel would undo that change.
@@ -217,7 +217,7 @@ func canStayAfterCancel(c *clusterModel, t *topicModel, p *state.Partition, id s
 //     attribute is new.
 //   - The plan removes the broker's cordon. A drain sets a cordon, so the drain has not been called off before.
 func callsOffDrain(c *clusterModel, id state.BrokerID) bool {
-	if !c.config.DeclaredBroker(id).Undrain {
+	if !c.scopedConfig.DeclaredBroker(id).Undrain {
 		return false
 	}
 	removesCordon := c.broker(id).cordons != nil // With drain = false, the only possible change is a removal.
@@ -241,16 +241,16 @@ func withoutRevertedDrain(c *clusterModel, t *topicModel, p *state.Partition) *s
 	return &reverted
 }
 
-// markOwnCordons sets KeepsCordon and LiftsCordon for each broker of a plan. A demotion submits a reordered list, and
-// Kafka refuses a list that names a cordoned broker. So apply lifts the cordon of a declared drain for the demotion,
-// and restores the cordon afterwards.
-func markOwnCordons(c *clusterModel, plan *plans.Plan) {
+// markCordonsOfDrains sets KeepsCordon and LiftsCordon for each broker of a plan. A demotion submits a reordered list,
+// and Kafka refuses a list that names a cordoned broker. So apply lifts the cordon of a declared drain for the
+// demotion, and restores the cordon afterwards.
+func markCordonsOfDrains(c *clusterModel, plan *plans.Plan) {
 	for i := range plan.Brokers {
 		row, b := &plan.Brokers[i], &c.brokers[i] // brokerTable has made one row per broker, in the same order.
 		_, supportsCordon := b.Config[state.CordonConfig]
 		maySupportCordon := supportsCordon || b.Config == nil // The configs are unknown while it is down, for instance.
-		// c.declared also has the drains that are outside of the scope.
-		hasDeclaredDrain := c.declared.DeclaredBroker(b.ID).Drain
+		// c.fullConfig also has the drains that are outside of the scope.
+		hasDeclaredDrain := c.fullConfig.DeclaredBroker(b.ID).Drain
 		row.KeepsCordon = hasDeclaredDrain && maySupportCordon
 		reordersBroker := func(s plans.Step) bool { return s.Reorders(b.ID) }
 		row.LiftsCordon = row.KeepsCordon && mayBeCordonedDuringRun(b, row) &&

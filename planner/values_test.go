@@ -74,7 +74,7 @@ func TestOnlyDeclaredValuesInScopeChange(t *testing.T) {
 		"a quota that matches":           {hcl: `quota "User:b" { producer_byte_rate = 3000 }`},
 		"an absent principal":            {hcl: absent, want: removed},
 		"the address of the quota":       {raised + absent, plans.Only("quota.User:a"), ofA},
-		"the key of the principal":       {raised + absent, onlyKey(plans.AbsentKey("User:b")), removed},
+		"the key of the principal":       {raised + absent, onlyKey(plans.AbsentPrincipalKey("User:b")), removed},
 		"one key of the quota": {
 			raised, onlyKey(plans.ValueKey(quotaOf("User:a"), "producer_byte_rate")), "quota.User:a producer_byte_rate=5000",
 		},
@@ -380,7 +380,7 @@ func TestTheQuotaOfAnAbsentPrincipalIsRemovedOnce(t *testing.T) {
 	d := loadHCL(t, `absent_principal "User:b" {}`)
 	d.Values = []config.ValueBlock{{Entity: quotaOf("User:b")}}
 	s := withPlainValues(given.Cluster(1, 0))
-	p := merged(d, s, plans.AbsentKey("User:b"), plans.ValueKey(quotaOf("User:b"), "producer_byte_rate"))
+	p := merged(d, s, plans.AbsentPrincipalKey("User:b"), plans.ValueKey(quotaOf("User:b"), "producer_byte_rate"))
 	assert.Equal(t, "quota.User:b producer_byte_rate=null", changedValues(p))
 }
 

@@ -133,7 +133,7 @@ func checkObservers(t *topicModel) bool {
 
 // needsOtherList reports whether a partition of a topic with observers cannot keep its live replica list. That is so
 // if the partition is new, gets other brokers, or is pinned to another order. Any other reordering does not count,
-// because restoreObserverLists undoes it later.
+// because keepReplicaOrderIfTopicHasObservers undoes it later.
 func needsOtherList(t *topicModel, partition int) bool {
 	if isNew := partition >= len(t.livePartitions()); isNew {
 		return true
@@ -143,9 +143,9 @@ func needsOtherList(t *topicModel, partition int) bool {
 	return !state.SameSet(before, after) || isReorderedByPin
 }
 
-// restoreObserverLists undoes any reordering of the replica lists of a topic with observers. A new order could
-// make an observer the preferred leader.
-func restoreObserverLists(t *topicModel) {
+// keepReplicaOrderIfTopicHasObservers undoes any reordering of the replica lists of a topic with observers. A new order
+// could make an observer the preferred leader.
+func keepReplicaOrderIfTopicHasObservers(t *topicModel) {
 	if !t.hasObservers {
 		return
 	}

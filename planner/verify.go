@@ -49,7 +49,7 @@ func remainingDifference(c *clusterModel, t *topicModel, end *state.Topic) strin
 	if hasWorkLeft(c, t, end) {
 		return "after its steps, the topic is not as declared"
 	}
-	if c.config.Cluster.Hosted {
+	if c.scopedConfig.Cluster.Hosted {
 		return "" // The provider places replicas and leaders.
 	}
 	if t.planned() {

@@ -38,9 +38,9 @@ func checkWhatIf(c *clusterModel, assumed []state.BrokerID, r *diagnostics) {
 	}
 	detail := "It cannot be saved or applied. Plan again without -what-if once the brokers are running."
 	// The new brokers take over data through the balance block, so the warning says how to include that block. If it is
-	// declared (c.declared) but outside the plan's scope (c.config), a flag is enough. If it is not declared, the
+	// declared (c.fullConfig) but outside the plan's scope (c.scopedConfig), a flag is enough. If it is not declared, the
 	// remedy below declares it.
-	isBalanceOutOfScope := c.declared.Balance != nil && c.config.Balance == nil
+	isBalanceOutOfScope := c.fullConfig.Balance != nil && c.scopedConfig.Balance == nil
 	if isBalanceOutOfScope {
 		detail += " To see them take over data, add -target balance."
 	}
@@ -53,7 +53,7 @@ func checkWhatIf(c *clusterModel, assumed []state.BrokerID, r *diagnostics) {
 		detail += " Declare their racks, for instance: " + example
 	}
 	var remedies []diag.Remedy
-	if c.declared.Balance == nil {
+	if c.fullConfig.Balance == nil {
 		remedies = append(remedies, diag.Remedy{Purpose: "To see them take over data", Declare: "balance {}"})
 	}
 	r.warn("what_if", "", diag.Source{}, "This plan assumes new, empty "+phrase.Brokers(assumed), detail, remedies...)

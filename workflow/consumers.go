@@ -62,7 +62,7 @@ func planForConsumers(ctx context.Context, ws *workspace, file string) (*plans.P
 // newPlanForConsumers makes a plan from the configuration, and shows its errors. A plan with errors still allows a
 // prediction, unless the configuration or the cluster could not be read at all.
 func newPlanForConsumers(ctx context.Context, ws *workspace) (*plans.Plan, *state.Snapshot, error) {
-	planned, seen := planTargets(ctx, ws, extraReads{hidesFindings: true})
+	planned, seen := planTargets(ctx, ws, extraReads{skipsFactsForFindings: true})
 	p := planned.Plan
 	if p.Errored {
 		ws.Options.Reporter.GroupedDiagnostics(ws.Loaded, p.Diagnostics)

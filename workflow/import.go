@@ -78,7 +78,7 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 		o.ClusterID = snap.ClusterID // The importer adds it to the existing cluster block, if that has no id.
 	}
 	clusterBlock := cmp.Or(o.NewCluster, &ws.Loaded.Desired.Cluster)
-	if err := ws.checkUnreadForImport(ctx, clusterBlock.EffectiveSnapshot(snap)); err != nil {
+	if err := ws.checkUnreadForImport(ctx, clusterBlock.TreatDenialsAsNotOfferedIfHosted(snap)); err != nil {
 		return nil, err
 	}
 	r, err := importer.Import(ws.Options.Dir, configOptions, snap, o)

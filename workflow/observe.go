@@ -43,8 +43,8 @@ type extraReads struct {
 	// acls and values, such as quotas, are read even if the configuration has no blocks for them.
 	acls   bool
 	values []*state.ValueKind
-	// hidesFindings means that the command does not show the findings of its plans, and needs no facts for them.
-	hidesFindings bool
+	// skipsFactsForFindings means that the command does not show the findings of its plans, and needs no facts for them.
+	skipsFactsForFindings bool
 	// applies means that the command carries out its plan. If that plan is urgent, it does not wait for late brokers.
 	applies bool
 }
@@ -112,7 +112,7 @@ func observe(ctx context.Context, ws *workspace, options planner.Options, extra 
 	if err != nil {
 		return observation{}, err
 	}
-	seen.snapshot = ws.Loaded.Desired.Cluster.EffectiveSnapshot(seen.snapshot)
+	seen.snapshot = ws.Loaded.Desired.Cluster.TreatDenialsAsNotOfferedIfHosted(seen.snapshot)
 	configured := ws.Loaded.Desired.Journal
 	usesTopic := configured.Backend == config.KafkaJournal && ws.Options.LocalJournal == ""
 	seen.lacksJournal = usesTopic && seen.snapshot.Topic(configured.Topic) == nil
@@ -151,7 +151,7 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 
 // hasUrgentPlan reports whether the configuration asks for urgent work on the cluster as its brokers show it now.
 func (seen observation) hasUrgentPlan(ctx context.Context, ws *workspace, extra extraReads) bool {
-	extra.hidesFindings = true
+	extra.skipsFactsForFindings = true
 	seen.options.Scope = plans.Only() // Without the balance in scope, no traffic is measured.
 	if err := seen.readNow(ctx, ws, &trafficMeter{reporter: ws.Options.Reporter}, extra); err != nil {
 		return false
@@ -160,7 +160,8 @@ func (seen observation) hasUrgentPlan(ctx context.Context, ws *workspace, extra 
 	seen.options.Scope, seen.options.ConfigDiagnostics = plans.Scope{}, nil
 	rulesOnly := *ws.Loaded.Desired
 	rulesOnly.Balance = nil
-	return isUrgent(planner.Make(&rulesOnly, rulesOnly.Cluster.EffectiveSnapshot(seen.snapshot), seen.options))
+	live := rulesOnly.Cluster.TreatDenialsAsNotOfferedIfHosted(seen.snapshot)
+	return isUrgent(planner.Make(&rulesOnly, live, seen.options))
 }
 
 // readNow is the part of readLive that does not wait for late brokers.
@@ -185,7 +186,7 @@ func (seen *observation) readNow(ctx context.Context, ws *workspace, t *trafficM
 	seen.client, seen.live, seen.recorded = ws.Client, snap, recorded
 	seen.options.HasJobs = ws.cursorIn(ctx, recorded).Commit != ""
 	ws.noteJournalHealth(snap)
-	if !extra.hidesFindings {
+	if !extra.skipsFactsForFindings {
 		if journalErr == nil {
 			ws.readPauseAndLock(ctx) // A pause or a held lock changes the remedies of findings; see fitToJournal.
 		}
@@ -213,8 +214,8 @@ func (seen *observation) noteUnreadJournal(snap *state.Snapshot, err error) {
 // noteOwnMoves tells the planner which of the moves in snap ballast has started, according to the journal.
 func (seen *observation) noteOwnMoves(snap *state.Snapshot, recorded *journal.State) {
 	seen.options.MoveOwner = recorded.MoveOwner
-	seen.options.InheritedCopies = recorded.InheritedCopies(snap)
-	seen.options.OursInLogDir = recorded.HasLogDirMove
+	seen.options.CarriedOverCopies = recorded.CarriedOverCopies(snap)
+	seen.options.OwnsLogDirMove = recorded.HasLogDirMove
 }
 
 // addNeededParts adds the parts that the configuration or the command needs to a snapshot of the live cluster. It fails

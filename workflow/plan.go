@@ -143,17 +143,17 @@ func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans
 	if options.RefusedBrokers = seen.refusedPlaceholders(ctx, p); len(options.RefusedBrokers) > 0 {
 		p = planner.Make(d, seen.snapshot, options)
 	}
-	refused, validationErr := seen.refusalsOf(ctx, p.IncludingDeferred())
+	refused, validationErr := seen.refusalsOf(ctx, p.IncludingDeferredMinISRs())
 	// Some hosted clusters set topic configs themselves, and refuse to remove them. That may have caused the refusals.
 	// So mark these configs in the snapshot and plan again. The new plan does not try to remove them.
 	if len(refused) > 0 {
 		hasFixedOverrides := seen.client.AddFixedOverrides(ctx, seen.snapshot)
 		if hasFixedOverrides {
 			p = planner.Make(d, seen.snapshot, options)
-			refused, validationErr = seen.refusalsOf(ctx, p.IncludingDeferred())
+			refused, validationErr = seen.refusalsOf(ctx, p.IncludingDeferredMinISRs())
 		}
 	}
-	refusedValues, valueValidationErr := seen.valueRefusalsOf(ctx, p.IncludingDeferred())
+	refusedValues, valueValidationErr := seen.valueRefusalsOf(ctx, p.IncludingDeferredMinISRs())
 	options.Refused = refused
 	options.RefusedValues = refusedValues
 	if len(options.Refused) > 0 || len(options.RefusedValues) > 0 {
@@ -170,7 +170,7 @@ func (seen observation) result(planned Planned) Planned {
 	planned.Snapshot = seen.snapshot
 	planned.Plan.CreatesJournal = seen.lacksJournal && len(planned.Plan.Steps) > 0
 	if p := planned.Plan; seen.recorded != nil && !p.Scope.IsMerge && p.CanApply() {
-		warnings := slices.Concat(endedWorkWarnings(p, seen), putBackWarnings(p, seen.recorded))
+		warnings := slices.Concat(warnOfDroppedMoves(p, seen), warnOfLoweringRestoredMinISRs(p, seen.recorded))
 		p.Diagnostics = append(p.Diagnostics, warnings...) // An empty list must not become nil, which is null in JSON.
 	}
 	return planned

@@ -149,7 +149,7 @@ func refusalAdvice(refusal error, change *plans.Change, onlyAssignmentRefused bo
 // a possible cause of a refusal.
 func keepOverrideRemedies(change *plans.Change) []diag.Remedy {
 	for _, configChange := range change.Config {
-		if removesOverride := configChange.Step().After == nil; removesOverride {
+		if removesOverride := configChange.OverrideChange().After == nil; removesOverride {
 			return []diag.Remedy{{
 				Purpose: "To keep an override that the cluster sets itself",
 				In:      "its block",
@@ -261,7 +261,7 @@ func creationOf(change *plans.Change) state.NewTopic {
 func alterationOf(change *plans.Change) state.AlterConfigs {
 	alter := state.AlterConfigs{Resource: state.ConfigResource{Type: state.TopicResource, Name: change.Topic}}
 	for _, k := range change.Config {
-		alter.Changes = append(alter.Changes, state.ConfigChange{Name: k.Name, Value: k.Step().After})
+		alter.Changes = append(alter.Changes, state.ConfigChange{Name: k.Name, Value: k.OverrideChange().After})
 	}
 	return alter
 }

@@ -44,9 +44,9 @@ func leaveOutTeams(ctx context.Context, seen observation, whole Planned, objecti
 	return rest
 }
 
-// attributeErrors finds the team that causes each error without an address, and sets the error's address to
+// assignErrorsToTeams finds the team that causes each error without an address, and sets the error's address to
 // that team. d is the configuration that p was made from.
-func attributeErrors(ctx context.Context, seen observation, d *config.Desired, p *plans.Plan) {
+func assignErrorsToTeams(ctx context.Context, seen observation, d *config.Desired, p *plans.Plan) {
 	if len(d.Teams) == 0 || !slices.ContainsFunc(p.Diagnostics, diag.IsGeneralError) {
 		return
 	}

@@ -132,9 +132,9 @@ func (ws *workspace) assessOpenChanges(
 	}
 	// These options tell the planner which of the running moves are ballast's own.
 	open, err := m.Assess(planner.Options{
-		MoveOwner:       seen.options.MoveOwner,
-		OursInLogDir:    seen.options.OursInLogDir,
-		InheritedCopies: seen.options.InheritedCopies,
+		MoveOwner:         seen.options.MoveOwner,
+		OwnsLogDirMove:    seen.options.OwnsLogDirMove,
+		CarriedOverCopies: seen.options.CarriedOverCopies,
 	})
 	for i := range open {
 		// Assess dates a change at m.Now if no job has recorded it yet. The time of the oldest unapplied commit is a

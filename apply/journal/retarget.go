@@ -17,7 +17,7 @@ import (
 //	[1 2] is moving to [1 3]     1 2 3      3
 //	the target becomes [3 4]     1 2 3 4    4
 //
-// Broker 3 is still copying, but only the journal shows that now. Such a replica is called an inherited copy.
+// Broker 3 is still copying, but only the journal shows that now. Such a replica is called a carried-over copy.
 type Retarget struct {
 	state.TopicPartition
 	// Copies lists the brokers that the earlier move was adding. In the example, it is [3].
@@ -44,11 +44,11 @@ func (s *State) MoveOf(tp state.TopicPartition, p *state.Partition) plans.Move {
 	return m
 }
 
-// InheritedCopies returns the brokers with an inherited copy, by partition. See Retarget for an example.
-// Callers need these brokers for two reasons: an inherited copy that is unfinished looks like an old replica that lags,
-// and a cancel of the new move does not remove an inherited copy.
-func (s *State) InheritedCopies(live *state.Snapshot) map[state.TopicPartition][]state.BrokerID {
-	inherited := map[state.TopicPartition][]state.BrokerID{}
+// CarriedOverCopies returns the brokers with a carried-over copy, by partition. See Retarget for an example.
+// Callers need these brokers for two reasons: a carried-over copy that is unfinished looks like an old replica that
+// lags, and a cancel of the new move does not remove a carried-over copy.
+func (s *State) CarriedOverCopies(live *state.Snapshot) map[state.TopicPartition][]state.BrokerID {
+	carriedOver := map[state.TopicPartition][]state.BrokerID{}
 	for tp, r := range s.Retargets {
 		p := live.Partition(tp)
 		if p == nil || !s.OwnsMove(tp, p.Target()) {
@@ -57,11 +57,11 @@ func (s *State) InheritedCopies(live *state.Snapshot) map[state.TopicPartition][
 		shownAsOld := state.Without(p.Replicas, p.Adding)
 		for _, id := range shownAsOld {
 			if slices.Contains(r.Copies, id) && isStillNewReplica(live, p, id) {
-				inherited[tp] = append(inherited[tp], id)
+				carriedOver[tp] = append(carriedOver[tp], id)
 			}
 		}
 	}
-	return inherited
+	return carriedOver
 }
 
 // isStillNewReplica reports whether a replica that a move has added to p still counts as new. Every such replica does
@@ -87,7 +87,7 @@ func (s *State) answerMove(m plans.Move, outcome Outcome) {
 }
 
 // settleRetarget records which move is running, once Kafka has answered a retarget. The partition's entry in Retargets
-// keeps only its Copies, which InheritedCopies reads.
+// keeps only its Copies, which CarriedOverCopies reads.
 func (s *State) settleRetarget(running plans.Move) {
 	tp := running.Key()
 	s.Moves[tp] = running

@@ -102,12 +102,12 @@ func mayNeedEligibleLeaders(s *state.Snapshot, t *state.Topic) bool {
 }
 
 // MovesThatStopWrites returns a finding if ballast's running moves are the only reason why partitions refuse writes.
-// The argument own lists the partitions that ballast is copying, and inherited has the copies whose move has a new
-// target. See plans.RunningMove.Inherited.
+// The argument own lists the partitions that ballast is copying, and carriedOver has the copies whose move has a new
+// target. See plans.RunningMove.CarriedOver.
 func MovesThatStopWrites(
-	s *state.Snapshot, own []state.TopicPartition, inherited map[state.TopicPartition][]state.BrokerID,
+	s *state.Snapshot, own []state.TopicPartition, carriedOver map[state.TopicPartition][]state.BrokerID,
 ) []Finding {
-	s = plans.WithCopies(s, inherited)
+	s = plans.WithCopies(s, carriedOver)
 	minISRs := s.MinISRs()
 	refusing := lists.Filter(own, func(tp state.TopicPartition) bool {
 		return plans.MoveStopsWrites(s, s.Partition(tp), minISRs[tp.Topic])
@@ -126,7 +126,7 @@ func MovesThatStopWrites(
 			sentenceIf(!slices.ContainsFunc(refusing, needsELR), "%s", orLower) + ".",
 		Partitions: refusing,
 	}
-	if slices.ContainsFunc(refusing, func(tp state.TopicPartition) bool { return inherited[tp] == nil }) {
+	if slices.ContainsFunc(refusing, func(tp state.TopicPartition) bool { return carriedOver[tp] == nil }) {
 		f.Remedies = []diag.Remedy{{Purpose: "To bring writes back now", Command: phrase.CancelCommand}}
 	}
 	return []Finding{f}

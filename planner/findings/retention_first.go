@@ -11,10 +11,10 @@ import (
 	"ballast/state"
 )
 
-// AdviceToCutFirst returns a sentence for an error about disk space, if a plan counts much data to copy that its own
-// lower retention deletes. Otherwise it returns "". The argument after is the cluster after the plan. Copies that
-// rebuild lost replicas do not count, since they should not wait.
-func AdviceToCutFirst(live, after *state.Snapshot, p *plans.Plan) string {
+// AdviceToLowerRetentionFirst returns a sentence for an error about disk space, if a plan counts much data to copy that
+// its own lower retention deletes. Otherwise it returns "". The argument after is the cluster after the plan. Copies
+// that rebuild lost replicas do not count, since they should not wait.
+func AdviceToLowerRetentionFirst(live, after *state.Snapshot, p *plans.Plan) string {
 	const worthMentioning = 100e6 // in bytes
 	inheritance := state.NewInheritance(live)
 	var topics []string

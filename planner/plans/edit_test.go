@@ -40,7 +40,7 @@ func TestTheWordsForAKey(t *testing.T) {
 		TopicKey("a", FieldConfig, "retention.ms"): `topic "a": retention.ms`,
 		TopicKey("a", FieldConsent, "max_bytes"):   `topic "a": max_bytes`,
 		BrokerKey(1, FieldDrain, "/data"):          `broker 1: drain of "/data"`,
-		AbsentKey("User:app"):                      `principal "User:app"`,
+		AbsentPrincipalKey("User:app"):             `principal "User:app"`,
 		{"principal.User:app", FieldACL, "Read"}:   `principal "User:app": Read`,
 		ValueKey(appQuota, produceRate):            `quota "User:app": producer_byte_rate`,
 	} {
@@ -84,7 +84,7 @@ func TestAKeyOfOneValueCoversNoOtherEditOfItsAddress(t *testing.T) {
 		{move, TopicKey("a", FieldConfig, "retention.ms"), false},
 		{quota, quota.Key, true},
 		{quota, ValueKey(appQuota, consumeRate), false},
-		{grant, AbsentKey("User:app"), true},
+		{grant, AbsentPrincipalKey("User:app"), true},
 		{grant, Key{"principal.User:app", FieldACL, "Write"}, false},
 	} {
 		t.Run(test.key.Describe(), func(t *testing.T) {

@@ -72,7 +72,7 @@ func (c StepConfig) Explicit() (before, after ExplicitValue) {
 func (e *Edit) Explicit() (before, after ExplicitValue) {
 	switch {
 	case e.Config != nil:
-		return e.Config.Step().Explicit()
+		return e.Config.OverrideChange().Explicit()
 	case e.Value != nil:
 		return e.Value.Explicit()
 	}

@@ -57,7 +57,7 @@ const (
 	// FieldConsent is an attribute that allows a destructive change of a topic or an entity. The item
 	// is its name, such as "max_bytes".
 	FieldConsent Field = "consent"
-	// FieldAbsent is an absent_principal block. AbsentKey returns its key. See also DeletePasswordKey.
+	// FieldAbsent is an absent_principal block. AbsentPrincipalKey returns its key. See also DeletePasswordKey.
 	FieldAbsent Field = "absent"
 )
 

@@ -19,10 +19,10 @@ const PasswordMissing = "password_missing"
 // DeletePassword is the attribute of an absent_principal block that also deletes a state.ForeignPassword.
 const DeletePassword = "delete_password"
 
-// DeletePasswordKey returns the key of that attribute. It is separate from AbsentKey, so that a merge revokes the
-// principal's access even if its password cannot be deleted.
+// DeletePasswordKey returns the key of that attribute. It is separate from AbsentPrincipalKey, so that a merge revokes
+// the principal's access even if its password cannot be deleted.
 func DeletePasswordKey(principal string) Key {
-	key := AbsentKey(principal)
+	key := AbsentPrincipalKey(principal)
 	key.Item = DeletePassword
 	return key
 }

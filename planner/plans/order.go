@@ -214,7 +214,7 @@ func (o *stepBuilder) addCreation(c *Change) {
 		s.Moves = append(s.Moves, moveOf(c.Topic, &c.Assignments[i]))
 	}
 	for i := range c.Config {
-		s.Config = append(s.Config, c.Config[i].Step())
+		s.Config = append(s.Config, c.Config[i].OverrideChange())
 	}
 	o.add(s)
 }
@@ -264,7 +264,7 @@ func (o *stepBuilder) beginUpdate(c *Change) update {
 	// An override that keeps the min ISR decides whether a lower default reaches the topic, so it cannot wait either.
 	// It gets its own step, because its gate must hold back neither other configs nor a repair.
 	if own := c.Changed(state.MinISRConfig); own != nil && o.lowersDefault() && keepsMinISR(own) {
-		u.pinID = o.add(Step{Kind: SetConfig, Topic: c.Topic, Config: []StepConfig{own.Step()}}, u.earlyID, u.cutID)
+		u.pinID = o.add(Step{Kind: SetConfig, Topic: c.Topic, Config: []StepConfig{own.OverrideChange()}}, u.earlyID, u.cutID)
 		u.late = slices.DeleteFunc(late, func(k StepConfig) bool { return k.Name == own.Name })
 	}
 	return u

@@ -23,12 +23,12 @@ const (
 // once it is in the ISR.
 type RunningMove struct {
 	*state.Partition
-	// Inherited lists the copies that the move took over from an earlier move, by a Retarget. For example, a move that
+	// CarriedOver lists the copies that the move took over from an earlier move, by a Retarget. For example, a move that
 	// still copies to broker 4 is retargeted to brokers 4 and 5. Kafka then lists only 5 as being added, and counts 4 as
 	// an old replica. So a cancel would keep 4, and raise the replication factor.
 	//
-	// The caller must put the inherited copies back into Partition.Adding, by using WithCopies.
-	Inherited []state.BrokerID
+	// The caller must put the carried-over copies back into Partition.Adding, by using WithCopies.
+	CarriedOver []state.BrokerID
 	// IsOnline reports whether the partition's replica on a broker is in sync, or can catch up.
 	IsOnline func(state.BrokerID) bool
 }
@@ -97,8 +97,8 @@ func (m RunningMove) canFinish(newList []state.BrokerID) bool {
 
 // canCancel reports whether the running move can be cancelled without harm.
 func (m RunningMove) canCancel(newList []state.BrokerID) bool {
-	if len(m.Inherited) > 0 {
-		return false // Kafka would keep the inherited copies, and the partition would have too many replicas.
+	if len(m.CarriedOver) > 0 {
+		return false // Kafka would keep the carried-over copies, and the partition would have too many replicas.
 	}
 	// A cancel drops even the finished copies. The partition must not lose a replica in sync that newList keeps.
 	dropsNeededReplicaInSync := state.Overlap(m.neededCopies(newList), m.ISR)
@@ -114,7 +114,7 @@ func (m RunningMove) isRepairing(newList []state.BrokerID) bool {
 	return isStillCopying && m.allOnline(m.copies()) && removesOnlyOffline
 }
 
-// copies returns the replicas that the move adds to its target. An inherited copy that the Retarget has dropped is in
+// copies returns the replicas that the move adds to its target. A carried-over copy that the Retarget has dropped is in
 // both Adding and Removing, and does not count.
 func (m RunningMove) copies() []state.BrokerID {
 	return state.Without(m.Adding, m.Removing)

@@ -21,7 +21,7 @@ type shift struct {
 
 func (s shift) after(d time.Duration) float64 { return s.bytes * min(1, d.Seconds()/max(1, s.seconds)) }
 
-// SizeChanges returns by how many bytes one replica of each partition of a planned topic changes within Period. For
+// SizeChanges returns by how many bytes one replica of each partition of a planned topic changes within Horizon. For
 // an added partition, that is its expected size. The result is nil if nothing is forecast.
 //
 // It uses only the name, the configs and the number of partitions of planned, so it can run before placement.
@@ -29,7 +29,7 @@ func (s shift) after(d time.Duration) float64 { return s.bytes * min(1, d.Second
 func SizeChanges(in *state.Inheritance, live, planned *state.Topic, trafficPeriod time.Duration) (changes []int64) {
 	growths, _ := growthOfTopic(in, live, planned, trafficPeriod)
 	for _, g := range growths {
-		change := g.shift.after(Period)
+		change := g.shift.after(Horizon)
 		if !g.isCyclic {
 			change += g.likelyTrend()
 		}

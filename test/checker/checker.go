@@ -222,7 +222,7 @@ func (c *Checker) Tick(v sandbox.View) func() {
 	}
 	disks := usableDisks(v, before)
 	followers := v.Followers()
-	c.inherited = c.stillInherited(followers)
+	c.inherited = c.stillCarriedOver(followers)
 	return func() {
 		c.forgetEndedOutages(v)
 		copied := map[throttle]int64{}

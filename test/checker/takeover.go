@@ -39,7 +39,7 @@ func (r *Run) checkTakeover(v sandbox.View, w write) error {
 }
 
 // isRetarget reports whether a write gives one of ballast's moves, or an open repair, its planned target. Kafka carries
-// that out correctly if the list both adds and drops a broker. It notes the copies that the new move inherits.
+// that out correctly if the list both adds and drops a broker. It notes the copies that the new move carries over.
 func (r *Run) isRetarget(v sandbox.View, w write) bool {
 	if w.kind != reassign {
 		return false
@@ -74,8 +74,8 @@ func openRepair(v sandbox.View, w write) *state.Partition {
 	return p
 }
 
-// stillInherited returns the inherited copies that are among the followers out of sync.
-func (c *Checker) stillInherited(followers []sandbox.Follower) map[replica]bool {
+// stillCarriedOver returns the carried-over copies that are among the followers out of sync.
+func (c *Checker) stillCarriedOver(followers []sandbox.Follower) map[replica]bool {
 	copying := map[replica]bool{}
 	for _, f := range followers {
 		if r := (replica{f.TopicPartition, f.Broker}); c.inherited[r] {

@@ -48,7 +48,7 @@ func (t *importedTopic) note(format string, args ...any) {
 // only once.
 func (im *importer) topicDescriber() func(*state.Topic) *importedTopic {
 	cluster := &im.desired().Cluster
-	s := cluster.EffectiveSnapshot(im.snapshot)
+	s := cluster.TreatDenialsAsNotOfferedIfHosted(im.snapshot)
 	racks := racksOf(s, im.desired())
 	return func(live *state.Topic) *importedTopic {
 		t := &importedTopic{name: live.Name, partitions: len(live.Partitions), config: map[string]string{}}

@@ -26,7 +26,7 @@ func (d *declarations) addValues() {
 		}
 	}
 	for _, absent := range d.AbsentPrincipals {
-		d.values[plans.AbsentKey(absent.Name)] = value{explicit: on}
+		d.values[plans.AbsentPrincipalKey(absent.Name)] = value{explicit: on}
 		if absent.DeletePassword {
 			d.values[plans.DeletePasswordKey(absent.Name)] = value{explicit: on}
 		}

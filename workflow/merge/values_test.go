@@ -449,7 +449,7 @@ func TestAnAbsentPrincipalCanKeepQuotasThatAreUnreadable(t *testing.T) {
 			v := versionOf(t, `absent_principal "User:app" {}`, config.Part{})
 			v.Desired.Cluster.Hosted = test.hosted
 			live := &state.Snapshot{Access: &state.Access{}, Values: map[string]*state.ValueSet{"quota": &test.quotas}}
-			assert.Equal(t, test.keeps, keepsAccess(plans.AbsentKey("User:app"), declare(Versions{v}), nil, live))
+			assert.Equal(t, test.keeps, keepsAccess(plans.AbsentPrincipalKey("User:app"), declare(Versions{v}), nil, live))
 		})
 	}
 }

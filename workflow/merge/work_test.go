@@ -53,7 +53,7 @@ func TestWhichRequestsCloseAKey(t *testing.T) {
 		of("a", plans.FieldLeaders):                    {move, election},
 		plans.BrokerKey(1, plans.FieldDrain, ""):       nil,
 		plans.ValueKey(appQuota, "request_percentage"): step(9),
-		plans.AbsentKey("User:app"):                    slices.Concat(step(5), step(9)),
+		plans.AbsentPrincipalKey("User:app"):           slices.Concat(step(5), step(9)),
 	} {
 		t.Run(key.Describe(), func(t *testing.T) {
 			assert.Equal(t, want, started(key, p).Awaits)

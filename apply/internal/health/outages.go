@@ -54,8 +54,8 @@ func (h *Health) Follow(p *plans.Plan, baselines []journal.Baseline) {
 	h.Update(h.View)
 }
 
-// WithClosingTimes returns a copy of the baselines that Follow got, in which each has the present ClosedAt.
-func (h *Health) WithClosingTimes(baselines []journal.Baseline) []journal.Baseline {
+// WithGateClosingTimes returns a copy of the baselines that Follow got, in which each has the present ClosedAt.
+func (h *Health) WithGateClosingTimes(baselines []journal.Baseline) []journal.Baseline {
 	baselines = slices.Clone(baselines)
 	for i, g := range h.ofWork {
 		baselines[i].ClosedAt = g.closedAt

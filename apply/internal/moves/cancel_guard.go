@@ -19,7 +19,7 @@ import (
 // partition may now need to reach its min ISR.
 //
 // SafeToCancel also refuses a move that has taken over new replicas from an earlier move. Kafka's cancel would keep
-// those replicas, and so raise the replication factor. See plans.RunningMove.Inherited for an example.
+// those replicas, and so raise the replication factor. See plans.RunningMove.CarriedOver for an example.
 //
 // A move counts as safe if its cancel would leave no replica in sync at all. That case is left to Cancel and to Kafka,
 // which refuse with a more exact reason.
@@ -34,7 +34,7 @@ func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, re
 	}
 	responses := metadataResponses(s, topics)
 	for _, m := range moves {
-		if s.View.Inherited[m.Key()] != nil {
+		if s.View.CarriedOver[m.Key()] != nil {
 			const why = "its move was given a new target, so Kafka's cancel would leave too many replicas. Let it finish"
 			refused = append(refused, refusedCancel(m, why))
 			continue

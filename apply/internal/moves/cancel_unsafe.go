@@ -35,7 +35,7 @@ func (k *Reassign) CancelUnsafe() (bool, error) {
 			k.session.Warn("After the cancel, %s can refuse writes with acks=all. "+
 				"Start its brokers %v, or lower its min.insync.replicas", m.Partition(), m.sources)
 		}
-		if inherited := k.session.View.Inherited[m.Partition()]; inherited != nil {
+		if inherited := k.session.View.CarriedOver[m.Partition()]; inherited != nil {
 			k.session.Warn("After the cancel, %s keeps its new replicas on %s, without a throttle. Free space, and plan again",
 				m.Partition(), phrase.Brokers(inherited))
 		}
@@ -117,7 +117,7 @@ func (k *Reassign) cancel(moves []*move, reasons map[*move]string) error {
 // keeps that replica. The view does list inherited replicas in Adding.
 func (k *Reassign) toCancel(m *move) plans.Move {
 	recorded := k.session.RecordedMove(m.Partition())
-	if inherited := k.session.View.Inherited[m.Partition()]; inherited != nil {
+	if inherited := k.session.View.CarriedOver[m.Partition()]; inherited != nil {
 		p := k.session.View.Partition(m.Partition())
 		droppedByCancel := state.Without(p.Adding, inherited)
 		recorded.Before = state.Without(p.Replicas, droppedByCancel)

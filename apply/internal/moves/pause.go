@@ -117,7 +117,7 @@ func restoresWrites(s *session.Session, spec *step.Spec, m plans.Move) bool {
 		return false
 	}
 	minISR := minISRDuringMoves(s, spec, m.Topic)
-	if s.View.Inherited[m.Key()] != nil && plans.MoveStopsWrites(s.View.Snapshot, p, minISR) {
+	if s.View.CarriedOver[m.Key()] != nil && plans.MoveStopsWrites(s.View.Snapshot, p, minISR) {
 		return true // The move cannot be cancelled, so only its end brings writes back.
 	}
 	return plans.RestoresWrites(s.View.Snapshot, p, m.After, minISR)

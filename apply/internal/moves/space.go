@@ -335,7 +335,7 @@ func (g *spaceGuard) releaseUnsafeMoves(copies []disks.Replica, rate int64) map[
 // For example, [1 2 3] -> [1 2 4] is retargeted to [1 4 5] while broker 4 still copies. Kafka then counts broker 4 as
 // an old replica. So a cancel drops only the copy on broker 5.
 func (g *spaceGuard) isInherited(r disks.Replica) bool {
-	return slices.Contains(g.session.View.Inherited[r.TopicPartition], r.Broker)
+	return slices.Contains(g.session.View.CarriedOver[r.TopicPartition], r.Broker)
 }
 
 // warnOfOtherTools warns once per log dir if one of the copies is unsafe, and its move is not in the journal.

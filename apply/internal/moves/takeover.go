@@ -91,9 +91,9 @@ func (k *Reassign) chooseTakeover(m *move, p *state.Partition) plans.Replacement
 	}
 	online := k.session.View.Online(p, p.Replicas)
 	takeover := plans.RunningMove{
-		Partition: p,
-		Inherited: k.session.View.Inherited[tp],
-		IsOnline:  func(id state.BrokerID) bool { return slices.Contains(online, id) },
+		Partition:   p,
+		CarriedOver: k.session.View.CarriedOver[tp],
+		IsOnline:    func(id state.BrokerID) bool { return slices.Contains(online, id) },
 	}.ReplacementBy(m.Move.After)
 	if takeover != plans.CancelFirst {
 		return takeover
@@ -204,8 +204,8 @@ func (k *Reassign) cannotReplace(tp state.TopicPartition, p *state.Partition) *e
 		return event.PartitionBlocker(takeoverGate, tp, lost, advice,
 			"its move to %v waits for a lost replica on broker %d, and a cancel would %s", p.Target(), lost, harmOfCancel)
 	}
-	// After a retarget, Kafka counts the inherited copies as old replicas, so a cancel would keep them.
-	if k.session.View.Inherited[tp] != nil {
+	// After a retarget, Kafka counts the carried-over copies as old replicas, so a cancel would keep them.
+	if k.session.View.CarriedOver[tp] != nil {
 		const orCancel = " Or cancel the move with kafka-reassign-partitions, and apply again."
 		return blocker(repair+orCancel, "leave too many replicas").PermanentIf(true)
 	}

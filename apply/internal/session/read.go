@@ -50,9 +50,9 @@ func (s *Session) Observe(timeout time.Duration) error {
 //
 // It uses the journal (s.Recorded) to correct the list of replicas that a move is adding. See View.Inherited.
 func (s *Session) SetView(snap *state.Snapshot) {
-	inherited := s.Recorded.InheritedCopies(snap)
+	inherited := s.Recorded.CarriedOverCopies(snap)
 	s.View = NewView(plans.WithCopies(snap, inherited), s.Clock.Now())
-	s.View.Inherited = inherited
+	s.View.CarriedOver = inherited
 }
 
 // confirmDeletions checks whether the topics that have disappeared from the metadata were really deleted.

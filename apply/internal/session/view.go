@@ -24,11 +24,11 @@ type View struct {
 	// Unconfirmed marks the topics that are missing from the metadata, but whose deletion no broker has
 	// confirmed. The view shows them as they were last seen.
 	Unconfirmed map[string]bool
-	// Inherited has the copies that a move took over when it got a new target. For example, the move [1 2] -> [1 3]
+	// CarriedOver has the copies that a move took over when it got a new target. For example, the move [1 2] -> [1 3]
 	// gets the target [3 4]. Kafka then lists only broker 4 as being added, although broker 3 is still copying.
 	// The view puts broker 3 back into Partition.Adding. So that copy keeps its throttle and its disk space, and
 	// gates do not count it as out of sync.
-	Inherited map[state.TopicPartition][]state.BrokerID
+	CarriedOver map[state.TopicPartition][]state.BrokerID
 	// Ending marks the partitions whose move is over, but whose new replica list is not known yet. The controller
 	// no longer lists the move, while a broker that is behind still returns the replicas from during the move.
 	// Those replicas do not tell whether the move succeeded or was cancelled. Until the metadata catches up, the

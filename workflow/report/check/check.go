@@ -48,7 +48,7 @@ func (seen Observation) lacksVoters() bool { return seen.FromFile && seen.Snapsh
 // that the cluster does not have.
 func Make(seen Observation, o Options) (*Report, error) {
 	d := cmp.Or(o.Config, &config.Desired{})
-	seen.Snapshot = d.Cluster.EffectiveSnapshot(seen.Snapshot)
+	seen.Snapshot = d.Cluster.TreatDenialsAsNotOfferedIfHosted(seen.Snapshot)
 	unread := seen.Snapshot.UnexpectedUnread()
 	all := newBrokers(seen.Snapshot, d.Brokers)
 	ofSites, err := all.racksOfSites(d.Sites, o.WithoutSites)

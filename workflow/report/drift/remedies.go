@@ -16,8 +16,9 @@ import (
 
 // This file finds the commands with which a report ends: one to keep the permanent differences, and one to undo them.
 
-// SuggestKeep adds the import that writes the permanent differences into the files. Call it once r.Durable is complete.
-func (r *Report) SuggestKeep(d *config.Desired, s *state.Snapshot) {
+// SuggestImport adds the import that writes the permanent differences into the files. Call it once r.Durable is
+// complete.
+func (r *Report) SuggestImport(d *config.Desired, s *state.Snapshot) {
 	isImported := map[config.Grantee]bool{}
 	for _, a := range d.Access(s.ACLs()) {
 		isImported[a.Grantee] = !a.IsAbsent

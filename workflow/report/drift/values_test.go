@@ -66,8 +66,8 @@ func TestAPendingChangeExcusesOnlyItsOwnDifferences(t *testing.T) {
 		plans.ACLKey(surplusACL):                       {Cordon, Value},
 		plans.ValueKey(appQuota, "producer_byte_rate"): {Cordon, ACLSurplus},
 		plans.ValueKey(appQuota, "consumer_byte_rate"): {Cordon, ACLSurplus, Value},
-		plans.AbsentKey("User:app"):                    {Cordon},
-		plans.AbsentKey("User:other"):                  {Cordon, ACLSurplus, Value},
+		plans.AbsentPrincipalKey("User:app"):           {Cordon},
+		plans.AbsentPrincipalKey("User:other"):         {Cordon, ACLSurplus, Value},
 	} {
 		t.Run(key.Describe(), func(t *testing.T) {
 			r := Make("", planWithoutTopics(), nil, &config.Desired{})
