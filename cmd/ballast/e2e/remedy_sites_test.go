@@ -76,7 +76,7 @@ func (s adviceSites) visit(node ast.Node) bool {
 		if selected(n.Type) == "Remedy" && len(n.Elts) > 0 {
 			value := func(i int) ast.Expr { return n.Elts[i].(*ast.KeyValueExpr).Value }
 			onlyReads := len(n.Elts) == 1 || (len(n.Elts) == 2 && isReadingCommand(value(1)))
-			// The embedded cluster cannot run Kafka's own tools. kafka_lost_test.go follows those remedies.
+			// The embedded cluster cannot run Kafka's own tools. kafka_lost_partitions_test.go follows those remedies.
 			call, isCall := value(min(1, len(n.Elts)-1)).(*ast.CallExpr)
 			if onlyReads || (isCall && selected(call.Fun) == "KafkaTool") || textOf(value(0)) == "" {
 				return false

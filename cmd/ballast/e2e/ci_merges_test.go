@@ -436,12 +436,12 @@ func TestTheReviewOnGitHubIsTheGate(t *testing.T) {
 	// An untrusted pull request changes the workflow and uploads a fake snapshot, which reviews must ignore.
 	run := d.begin("drift.yml", "main")
 	run.event = "pull_request"
-	d.keep(run, "ballast-snapshot-kafka.prod", "merges_test.go")
+	d.keep(run, "ballast-snapshot-kafka.prod", "ci_merges_test.go")
 	d.end(run, true)
 	// So does a run for a tag with the name of the default branch.
 	run = d.begin("drift.yml", "main")
 	run.commit = d.git("commit-tree", "-p", "main", "-m", "Not merged", "main^{tree}")
-	d.keep(run, "ballast-snapshot-kafka.prod", "merges_test.go")
+	d.keep(run, "ballast-snapshot-kafka.prod", "ci_merges_test.go")
 	d.end(run, true)
 
 	shorter := d.review(exitError, "teams/payments/events.hcl", d.edited("teams/payments/events.hcl", "7d", "1d"))
