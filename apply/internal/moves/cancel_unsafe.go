@@ -35,9 +35,9 @@ func (k *Reassign) CancelUnsafe() (bool, error) {
 			k.session.Warn("After the cancel, %s can refuse writes with acks=all. "+
 				"Start its brokers %v, or lower its min.insync.replicas", m.Partition(), m.sources)
 		}
-		if inherited := k.session.View.CarriedOver[m.Partition()]; inherited != nil {
+		if carriedOver := k.session.View.CarriedOver[m.Partition()]; carriedOver != nil {
 			k.session.Warn("After the cancel, %s keeps its new replicas on %s, without a throttle. Free space, and plan again",
-				m.Partition(), phrase.Brokers(inherited))
+				m.Partition(), phrase.Brokers(carriedOver))
 		}
 	}
 	return true, k.cancel(unsafe, reasons)
@@ -112,14 +112,14 @@ func (k *Reassign) cancel(moves []*move, reasons map[*move]string) error {
 // toCancel returns the journal's record of a running move, for Cancel. The result's Before has the replicas that the
 // partition will have after the cancel.
 //
-// These are usually the replicas that the move has started from. But a move that has replaced another one can inherit
-// a copy. If [1 2 3] -> [1 4 5] was redirected to [1 4 6], Kafka no longer lists broker 4 as being added, so a cancel
-// keeps that replica. The view does list inherited replicas in Adding.
+// These are usually the replicas that the move has started from. But a move that has replaced another one can carry
+// over a copy. If [1 2 3] -> [1 4 5] was redirected to [1 4 6], Kafka no longer lists broker 4 as being added, so a
+// cancel keeps that replica. The view does list carried-over replicas in Adding.
 func (k *Reassign) toCancel(m *move) plans.Move {
 	recorded := k.session.RecordedMove(m.Partition())
-	if inherited := k.session.View.CarriedOver[m.Partition()]; inherited != nil {
+	if carriedOver := k.session.View.CarriedOver[m.Partition()]; carriedOver != nil {
 		p := k.session.View.Partition(m.Partition())
-		droppedByCancel := state.Without(p.Adding, inherited)
+		droppedByCancel := state.Without(p.Adding, carriedOver)
 		recorded.Before = state.Without(p.Replicas, droppedByCancel)
 	}
 	return recorded

@@ -13,7 +13,7 @@ import (
 // sizes.
 //
 // The Snapshot is not exactly what Kafka has returned. The session corrects it in three cases, which the fields
-// Unconfirmed, Inherited and Ending describe.
+// Unconfirmed, CarriedOver and Ending describe.
 type View struct {
 	*state.Snapshot
 	// At is when the view was read.
