@@ -109,8 +109,8 @@ func (p Permission) resourceFlag() string {
 // MissingPermissionError says which permission a request lacked, and how to grant it.
 type MissingPermissionError struct {
 	// Subject names what needs the permission, such as "the journal".
-	Subject string
-	Permission   Permission
+	Subject    string
+	Permission Permission
 	// Principal is the argument for Permission.GrantCommand.
 	Principal string
 }

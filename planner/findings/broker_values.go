@@ -121,7 +121,8 @@ func Disagreement(s *state.Snapshot, key *state.ValueKey) []state.BrokerValue {
 }
 
 func contradictions(c *cluster, key *state.ValueKey) []BrokerOverride {
-	return lists.Filter(BrokerOverrides(c.config, c.snapshot, key), func(v BrokerOverride) bool { return v.Contradicts != nil })
+	contradicts := func(v BrokerOverride) bool { return v.Contradicts != nil }
+	return lists.Filter(BrokerOverrides(c.config, c.snapshot, key), contradicts)
 }
 
 // hiddenDefaults names the declared broker defaults that have no effect on a broker, because that broker has another

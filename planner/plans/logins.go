@@ -63,7 +63,6 @@ func IsForeignPassword(version *string) bool {
 	return version != nil && *version == state.ForeignPassword
 }
 
-// describePassword returns the version of a password as a person would say it.
 func describePassword(version string) string {
 	if version == state.ForeignPassword {
 		return "another tool's password"

@@ -56,10 +56,10 @@ func TestAPermissionIsMissingOnlyIfTheClusterSaysSo(t *testing.T) {
 		"permissions are not reported": {
 			faults: faults{closeAt(kmsg.DescribeCluster), onTopics(math.MinInt32), noCreation}, missing: []state.Permission{create},
 		},
-		"validation is refused":     {faults: faults{allowOnCluster(kmsg.ACLOperationAlter), closeAt(kmsg.CreateTopics)}},
-		"no response about permissions":  {faults: faults{hang(kmsg.DescribeCluster)}, fails: true},
-		"an error about permissions":     {faults: faults{refuse(kmsg.DescribeCluster, kerr.UnknownServerError)}, fails: true},
-		"no response to validation": {faults: faults{allowOnCluster(), hang(kmsg.CreateTopics)}, fails: true},
+		"validation is refused":         {faults: faults{allowOnCluster(kmsg.ACLOperationAlter), closeAt(kmsg.CreateTopics)}},
+		"no response about permissions": {faults: faults{hang(kmsg.DescribeCluster)}, fails: true},
+		"an error about permissions":    {faults: faults{refuse(kmsg.DescribeCluster, kerr.UnknownServerError)}, fails: true},
+		"no response to validation":     {faults: faults{allowOnCluster(), hang(kmsg.CreateTopics)}, fails: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFaults(t, c.faults, func(t *testing.T, n networked, client *kafka.Client) {

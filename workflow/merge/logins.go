@@ -24,7 +24,8 @@ var foreignPassword = plans.SetTo(state.ForeignPassword)
 // evaluateForeignPassword sets the verdict of a login's change if it depends on a foreign password, which ballast can
 // neither write nor restore. It reports whether it has set one.
 func (c *change) evaluateForeignPassword(live plans.Reading) bool {
-	wasNeverOurs := lists.All(c.Expected, func(v plans.ExplicitValue) bool { return v == foreignPassword || v == plans.Absent })
+	isNotOurs := func(v plans.ExplicitValue) bool { return v == foreignPassword || v == plans.Absent }
+	wasNeverOurs := lists.All(c.Expected, isNotOurs)
 	switch {
 	case !c.target.isDeclared() && (live.Value == foreignPassword || (live.IsUnknown() && wasNeverOurs)):
 		c.verdict, c.leavesPassword = done, true // The live version decides, since a rotation can still be pending.

@@ -165,7 +165,8 @@ func balancesLeader(spec *step.Spec, tp state.TopicPartition) bool {
 		return false // The topic's block pins the replicas in this order.
 	}
 	// During a pause, a job's plan has only the rules that somebody has edited.
-	isMergedPreference := spec.Plan.Scope.IsMerge && spec.Plan.Scope.HasKey(plans.TopicKey(tp.Topic, plans.FieldLeaders, ""))
+	isMergedPreference := spec.Plan.Scope.IsMerge &&
+		spec.Plan.Scope.HasKey(plans.TopicKey(tp.Topic, plans.FieldLeaders, ""))
 	return !isMergedPreference
 }
 

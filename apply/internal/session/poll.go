@@ -146,7 +146,9 @@ func (p *Poller) jump(quiet time.Duration) time.Duration {
 //     can change now, which needs no early round.
 //
 // If both cases apply, the first one decides.
-func (p *Poller) ShortenInRehearsal(wait time.Duration, wroteSettings bool, untilElections time.Duration) time.Duration {
+func (p *Poller) ShortenInRehearsal(
+	wait time.Duration, wroteSettings bool, untilElections time.Duration,
+) time.Duration {
 	if !p.isRehearsal() {
 		return wait
 	}

@@ -66,7 +66,9 @@ func (spec *Spec) Assignment(tp state.TopicPartition) *plans.Assignment {
 }
 
 // OnlyBalances reports whether the balance block is the plan's only -target, as in a scheduled job.
-func (spec *Spec) OnlyBalances() bool { return len(spec.Plan.Targets) == 1 && spec.Plan.Targets[0] == "balance" }
+func (spec *Spec) OnlyBalances() bool {
+	return len(spec.Plan.Targets) == 1 && spec.Plan.Targets[0] == "balance"
+}
 
 // StepsOf returns the plan's steps of a kind.
 func (spec *Spec) StepsOf(kind plans.Kind) (steps []*plans.Step) {

@@ -80,7 +80,6 @@ func RemainingWork(w io.Writer, a workflow.Applied, o layout.Options) error {
 	})
 }
 
-// describeLeftOut returns what a job says about the moves that it has left out.
 func describeLeftOut(a workflow.Applied) []string {
 	texts := lists.Map(a.Merges, func(m journal.Merge) string { return phrase.OneLine(m.LeftOut) })
 	return slices.Compact(NonEmpty(texts...))

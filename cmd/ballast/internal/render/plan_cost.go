@@ -81,7 +81,6 @@ func costFacts(p *plans.Plan, isFull bool) (out []layout.Fact) {
 	return out
 }
 
-// describeBatches says how many moves apply runs together.
 func describeBatches(a config.Apply) string {
 	words := "up to " + english.Plural(a.MaxMovesPerBroker, "copy", "copies") + " per broker at a time"
 	usual := config.DefaultApply()

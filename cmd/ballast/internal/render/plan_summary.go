@@ -82,7 +82,6 @@ func refusalSuffix(p *plans.Plan) string {
 	return ""
 }
 
-// describeUnchanged says how many topics a plan without changes has compared.
 func describeUnchanged(p *plans.Plan) string {
 	s := p.Summary
 	if s.TopicsUnchanged == 0 {
