@@ -271,7 +271,7 @@ func (w *lagWatch) brokersToAsk(t *step.Task) []state.BrokerID {
 		return nil
 	}
 	kind, isPlacer := t.Kind.(step.Placer)
-	looksChanged := t.Seen == step.StageConflict || t.Seen == step.StageUnexpectedResult
+	looksChanged := t.Seen == step.StageConflict || t.Seen == step.StageKafkaDidOtherwise
 	if looksChanged || (isPlacer && t.Late) {
 		// The view is not as expected. Compare all brokers, to tell lag from a real change.
 		return w.session.View.LiveBrokers()

@@ -28,8 +28,8 @@ import (
 )
 
 // partsOf collects the parts of a run from a fixture.
-func partsOf(f *Fixture) parts {
-	return parts{f.Session, f.Spec, f.Health, f.Disks, f.Settings, f.LeaderChanges}
+func partsOf(f *Fixture) components {
+	return components{f.Session, f.Spec, f.Health, f.Disks, f.Settings, f.LeaderChanges}
 }
 
 // loopOf gives the fixture's plan the steps, and returns a loop for it.
@@ -154,7 +154,7 @@ func TestTheLoopRunsStepsInTheirOrder(t *testing.T) {
 	deletion := StepOf(plans.DeleteTopic)
 	deletion.WaitsFor = []int{1}
 	l := loopOf(f, StepOf(plans.ElectLeaders), deletion)
-	assert.True(t, l.tasks[1].Blocked(), "blocked at first")
+	assert.True(t, l.tasks[1].AwaitsOtherTask(), "blocked at first")
 	f.Stub.Effect = func() {
 		f.SetPartitions("1,2")
 		f.Stub.Effect = func() { f.Stub.Live.Topics = nil }
@@ -213,7 +213,7 @@ func TestOnlyAPermanentMismatchFailsATask(t *testing.T) {
 	moving := step.InProgress(nil)
 	onlyOn := func(shows, lacks state.BrokerID) step.Observation {
 		responses := &step.Propagation{ShownBy: []state.BrokerID{shows}, Behind: []state.BrokerID{lacks}}
-		return step.Observation{Stage: step.StageLate, Propagation: responses}
+		return step.Observation{Stage: step.StageLate, ShownByBrokers: responses}
 	}
 	for name, c := range map[string]struct {
 		observations []step.Observation
@@ -331,7 +331,7 @@ func TestAClosedGatePostponesATask(t *testing.T) {
 			f.Advance(c.waited)
 			l.postpone()
 			assert.Equal(t, c.postponed, l.tasks[0].Postponed)
-			assert.Equal(t, !c.postponed, l.tasks[1].Blocked(), "the next one waits")
+			assert.Equal(t, !c.postponed, l.tasks[1].AwaitsOtherTask(), "the next one waits")
 			assert.Equal(t, c.postponed, l.lastChange.Equal(f.Stub.Time), "counts as a change")
 			assert.Equal(t, c.postponed, f.Said(event.Deferred) != "", "reported")
 			l.postpone()
@@ -389,9 +389,9 @@ func TestATaskWaitsForAllOfItsEarlierSteps(t *testing.T) {
 	first.Postponed = false
 	d.update()
 	assert.Nil(t, ofTopic.UnmetNeed, "missing once its gate opens")
-	assert.True(t, ofTopic.Blocked(), "a task of the topic")
-	assert.True(t, ofPartition.Blocked(), "a task of the partition")
-	assert.False(t, started.Blocked(), "a task that has started")
+	assert.True(t, ofTopic.AwaitsOtherTask(), "a task of the topic")
+	assert.True(t, ofPartition.AwaitsOtherTask(), "a task of the partition")
+	assert.False(t, started.AwaitsOtherTask(), "a task that has started")
 }
 
 func TestARunEndsWhenOnlyAClosedGateIsLeft(t *testing.T) {
@@ -487,8 +487,8 @@ func TestATaskWaitsForEarlierOnes(t *testing.T) {
 			after := &step.Task{Step: &steps[1], Move: &plans.Move{}}
 			needs := &step.Task{Step: &steps[2], Move: &plans.Move{}}
 			newDependencies(steps, []*step.Task{&c.earlier, after, needs}).update()
-			assert.Equal(t, c.ifAfter, after.Blocked(), "comes after it")
-			assert.Equal(t, c.ifNeeded, needs.Blocked(), "needs it")
+			assert.Equal(t, c.ifAfter, after.AwaitsOtherTask(), "comes after it")
+			assert.Equal(t, c.ifNeeded, needs.AwaitsOtherTask(), "needs it")
 		})
 	}
 }

@@ -23,7 +23,7 @@ import (
 
 // reportSent reports that a request was sent for the given tasks. If the request had an error that the run
 // will retry, pass it as transient.
-func reportSent(s *session.Session, info step.Info, tasks []*step.Task, transient error, batches *Batches) {
+func reportSent(s *session.Session, info step.Info, tasks []*step.Task, transient error, batches *BatchSummary) {
 	if transient != nil {
 		s.Emit(event.Event{
 			Kind:     event.Retry,
@@ -54,15 +54,15 @@ func reportSent(s *session.Session, info step.Info, tasks []*step.Task, transien
 	s.Emit(e)
 }
 
-// Batches sums up the batches of one run.
-type Batches struct {
+// BatchSummary sums up the batches of one run.
+type BatchSummary struct {
 	Count int `json:"count"`
 	// Gates has the gates that at least one batch has passed.
 	Gates []string `json:"gates"`
 }
 
 // add counts a batch, and returns it with its number.
-func (b *Batches) add(batch event.Batch) *event.Batch {
+func (b *BatchSummary) add(batch event.Batch) *event.Batch {
 	b.Count++
 	batch.Number = b.Count
 	passed := lists.Set(slices.Concat(b.Gates, batch.Gates))
@@ -123,7 +123,7 @@ func isExpectedSideEffect(t *step.Task) bool {
 	// A step is often done by a step that it needs. For example, a move can elect the planned leader.
 	needsOtherStep := len(t.Step.Needs) > 0
 	// A partition can get its planned replica list while its move waits for another task, such as a demotion.
-	isWaitingMove := t.Move != nil && t.Blocked()
+	isWaitingMove := t.Move != nil && t.AwaitsOtherTask()
 	return needsOtherStep || isWaitingMove
 }
 

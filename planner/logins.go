@@ -94,7 +94,7 @@ func failForUnknownLogins(set *state.ValueSet, absent config.AbsentPrincipal, sc
 	code, summary, detail := unknownValuesError(state.ScramCredentials, set, "the delete_password attributes")
 	isSame := func(other diag.Diagnostic) bool { return other.Summary == summary }
 	if scope.IsMerge || !slices.ContainsFunc(r.list, isSame) {
-		r.failAbout(plans.AbsentPrincipalKey(absent.Name).Address, code, absent.Source, summary, detail)
+		r.failAbout(plans.PrincipalAddress(absent.Name), code, absent.Source, summary, detail)
 	}
 }
 

@@ -35,7 +35,7 @@ func repairOf(c *clusterModel, t *topicModel, p *state.Partition) *placement.Rep
 		Replaced:     c.indexes(lost),
 		Placeholders: c.indexes(state.Without(lost, refused)),
 		MinCopies:    max(1, len(refused)),
-		MaxCopies:    t.maxCopies[p.ID],
+		MaxCopies:    t.maxCopiesThatFit[p.ID],
 	}
 	forWrites := copiesForWrites(c, t, p)
 	lowersFactor := t.want != nil && t.changesFactor(p.ID) &&
@@ -85,10 +85,10 @@ func reduceRepair(t *topicModel, a *plans.Assignment) {
 	if r := t.rules.Partitions[a.Partition].Repair; r == nil || copies < r.MinCopies {
 		copies = 0
 	}
-	if t.maxCopies == nil {
-		t.maxCopies = map[int32]int{}
+	if t.maxCopiesThatFit == nil {
+		t.maxCopiesThatFit = map[int32]int{}
 	}
-	t.maxCopies[a.Partition] = copies
+	t.maxCopiesThatFit[a.Partition] = copies
 }
 
 // awaitSpace sets t.awaitsSpace after a round of placement, which has not completed the repairs in unrepaired.
@@ -103,11 +103,11 @@ func awaitSpace(c *clusterModel, t *topicModel, unrepaired []int32) {
 			rules.RF, rules.Stays = int16(len(rules.Replicas)), rules.Replicas
 		}
 	}
-	if len(unrepaired)+len(t.maxCopies) == 0 {
+	if len(unrepaired)+len(t.maxCopiesThatFit) == 0 {
 		return
 	}
 	t.awaitsSpace = lists.Set(unrepaired)
-	for id, copies := range t.maxCopies {
+	for id, copies := range t.maxCopiesThatFit {
 		if copies == 0 {
 			t.awaitsSpace[id] = true
 		}

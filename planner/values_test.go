@@ -219,7 +219,7 @@ func TestAThreadCountMustSurviveARestart(t *testing.T) {
 				s = withPlainValues(given.Cluster(2, 0), name, fmt.Sprint(test.before))
 			}
 			for i, static := range []int{8, test.static} {
-				s.Brokers[i].Threads = map[string]state.Threads{
+				s.Brokers[i].ThreadPools = map[string]state.ThreadPoolSize{
 					name: {Static: static, Default: test.before, Running: cmp.Or(test.running, test.before)},
 				}
 			}
@@ -543,10 +543,10 @@ func TestTheThreadPoolsOfTieredStorageMustSurviveARestart(t *testing.T) {
 			s := given.Cluster(1, 0)
 			s.Values = map[string]*state.ValueSet{"broker_defaults": {Entities: map[string]map[string]string{"": {pool: "20"}}}}
 			hcl := fmt.Sprintf(`broker_defaults { config = { %q = 40 } }`, pool)
-			s.Brokers[0].Threads = map[string]state.Threads{pool: {Static: 10, Default: 20, Running: 20}}
+			s.Brokers[0].ThreadPools = map[string]state.ThreadPoolSize{pool: {Static: 10, Default: 20, Running: 20}}
 			assert.True(t, reports(planOfText(t, hcl, s), plans.ValueUnsafe))
 
-			s.Brokers[0].Threads = map[string]state.Threads{"num.io.threads": {Static: 8}}
+			s.Brokers[0].ThreadPools = map[string]state.ThreadPoolSize{"num.io.threads": {Static: 8}}
 			assert.Empty(t, codes(planOfText(t, hcl, s)), "this version lacks the pool")
 		})
 	}

@@ -49,8 +49,8 @@ type brokerDocument struct {
 	Unregistered bool `json:"unregistered,omitempty"`
 	StaticMinISR int  `json:"static_min_isr,omitempty"`
 
-	Threads   map[string]Threads     `json:"threads,omitempty"`
-	Fallbacks map[string]ConfigValue `json:"fallbacks,omitempty"`
+	Threads   map[string]ThreadPoolSize `json:"threads,omitempty"`
+	Fallbacks map[string]ConfigValue    `json:"fallbacks,omitempty"`
 }
 
 type logDirDocument struct {
@@ -138,7 +138,7 @@ func (b *Broker) document() brokerDocument {
 		Alive:        &b.Alive,
 		Unregistered: b.Unregistered,
 		StaticMinISR: b.StaticMinISR,
-		Threads:      b.Threads,
+		Threads:      b.ThreadPools,
 		Fallbacks:    b.Fallbacks,
 		Cordoned:     b.Cordoned,
 		Config:       b.Config,
@@ -244,7 +244,7 @@ func (b *brokerDocument) broker() Broker {
 		Alive:        *b.Alive,
 		Unregistered: b.Unregistered && !*b.Alive, // A live broker is always registered.
 		StaticMinISR: b.StaticMinISR,
-		Threads:      b.Threads,
+		ThreadPools:  b.Threads,
 		Fallbacks:    b.Fallbacks,
 		Cordoned:     b.Cordoned,
 		Config:       b.Config,

@@ -133,8 +133,8 @@ type Broker struct {
 	// StaticMinISR is the min.insync.replicas in the broker's server.properties, even if a dynamic config overrides it.
 	// It is 0 if the file has none, or if that is unknown.
 	StaticMinISR int
-	// Threads has the values of the ThreadCounts, by config. An unknown one is missing.
-	Threads map[string]Threads
+	// ThreadPools has the values of the ThreadCounts, by config. An unknown one is missing.
+	ThreadPools map[string]ThreadPoolSize
 
 	// Cordoned means that all log dirs are cordoned (KIP-1066), so the broker must not get new
 	// replicas.

@@ -15,9 +15,9 @@ import (
 
 // A stopped run is continued by a new plan. This file warns where that plan departs from the earlier run.
 
-// warnOfDroppedMoves warns if p drops moves that an unfinished apply has yet to start. That is right after a revert,
-// but a mistake in a checkout that lacks the other run's edit.
-func warnOfDroppedMoves(p *plans.Plan, seen observation) []diag.Diagnostic {
+// warnOfUnfinishedMovesNotInPlan warns if p drops moves that an unfinished apply has yet to start. That is right after
+// a revert, but a mistake in a checkout that lacks the other run's edit.
+func warnOfUnfinishedMovesNotInPlan(p *plans.Plan, seen observation) []diag.Diagnostic {
 	ended := map[plans.Address]bool{}
 	for _, earlier := range seen.recorded.UnfinishedPlans() {
 		maps.Copy(ended, causesOfUnstartedCopies(earlier, seen.snapshot))
@@ -52,9 +52,9 @@ func causesOfUnstartedCopies(p *plans.Plan, live *state.Snapshot) map[plans.Addr
 	return causes
 }
 
-// warnOfLoweringRestoredMinISRs warns of each min ISR that p lowers, although somebody has put it back during an
+// warnOfLoweringMinISRsRaisedByHand warns of each min ISR that p lowers, although somebody has put it back during an
 // earlier copy.
-func warnOfLoweringRestoredMinISRs(p *plans.Plan, recorded *journal.State) (warnings []diag.Diagnostic) {
+func warnOfLoweringMinISRsRaisedByHand(p *plans.Plan, recorded *journal.State) (warnings []diag.Diagnostic) {
 	for _, hold := range p.TemporaryMinISRs {
 		if slices.Contains(recorded.GaveUp, hold.Topic) {
 			w := warning("min_isr_put_back",

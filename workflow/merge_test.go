@@ -100,7 +100,7 @@ func TestAMergeAndItsReviewCountWhatTheyLeaveAlone(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			require.False(t, p.Errored, "%+v", p.Diagnostics)
-			assert.Equal(t, plans.Outside{Drifted: 1, Errors: 1}, p.Outside)
+			assert.Equal(t, plans.OutsideScope{Drifted: 1, Errors: 1}, p.OutsideScope)
 		})
 	}
 }

@@ -45,8 +45,8 @@ type extraReads struct {
 	values []*state.ValueKind
 	// skipsFactsForFindings means that the command does not show the findings of its plans, and needs no facts for them.
 	skipsFactsForFindings bool
-	// applies means that the command carries out its plan. If that plan is urgent, it does not wait for late brokers.
-	applies bool
+	// isForApply means that the command carries out its plan. If that plan is urgent, it does not wait for late brokers.
+	isForApply bool
 }
 
 // savedSnapshot is the result of reading the file of -snapshot.
@@ -142,8 +142,8 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 	if err := ws.openForPlan(ctx); err != nil {
 		return err
 	}
-	ws.catchUp(ctx, func() bool { return extra.applies && seen.hasUrgentPlan(ctx, ws, extra) })
-	if extra.applies {
+	ws.catchUp(ctx, func() bool { return extra.isForApply && seen.hasUrgentPlan(ctx, ws, extra) })
+	if extra.isForApply {
 		seen.options.CheckPassword = ws.Client.CheckPassword
 	}
 	return seen.readNow(ctx, ws, t, extra)

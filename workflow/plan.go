@@ -59,7 +59,7 @@ func (ws *workspace) nameCluster(planned *Planned) {
 // planToApply is like Plan, but also leaves out a team whose changes apply would refuse, such as a deletion
 // without consent.
 func planToApply(ctx context.Context, ws *workspace) Planned {
-	forAllTeams, seen := planTargets(ctx, ws, extraReads{applies: true})
+	forAllTeams, seen := planTargets(ctx, ws, extraReads{isForApply: true})
 	errorsOrRefusals := func(p *plans.Plan) []diag.Diagnostic {
 		if !p.CanApply() {
 			return errorsOf(p)
@@ -140,7 +140,7 @@ func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans
 			p = planner.Make(d, seen.snapshot, options)
 		}
 	}
-	if options.RefusedBrokers = seen.refusedPlaceholders(ctx, p); len(options.RefusedBrokers) > 0 {
+	if options.RefusedBrokers = seen.deadBrokersThatKafkaRefuses(ctx, p); len(options.RefusedBrokers) > 0 {
 		p = planner.Make(d, seen.snapshot, options)
 	}
 	refused, validationErr := seen.refusalsOf(ctx, p.IncludingDeferredMinISRs())
@@ -170,7 +170,8 @@ func (seen observation) result(planned Planned) Planned {
 	planned.Snapshot = seen.snapshot
 	planned.Plan.CreatesJournal = seen.lacksJournal && len(planned.Plan.Steps) > 0
 	if p := planned.Plan; seen.recorded != nil && !p.Scope.IsMerge && p.CanApply() {
-		warnings := slices.Concat(warnOfDroppedMoves(p, seen), warnOfLoweringRestoredMinISRs(p, seen.recorded))
+		warnings := slices.Concat(warnOfUnfinishedMovesNotInPlan(p, seen),
+			warnOfLoweringMinISRsRaisedByHand(p, seen.recorded))
 		p.Diagnostics = append(p.Diagnostics, warnings...) // An empty list must not become nil, which is null in JSON.
 	}
 	return planned

@@ -70,11 +70,11 @@ func (seen observation) acceptedWithoutAssignments(
 	return accepted, nil
 }
 
-// refusedPlaceholders returns the dead brokers that Kafka would refuse in the replica list of a repair in part. Before
-// Kafka 4.0, no read shows that a broker is unregistered, and no version shows the cordon of a dead one. Kafka cannot
-// validate a reassignment, but checks the list of a new topic in the same way. That needs the permission to create
-// topics.
-func (seen observation) refusedPlaceholders(ctx context.Context, p *plans.Plan) []state.BrokerID {
+// deadBrokersThatKafkaRefuses returns the dead brokers that Kafka would refuse in the replica list of a repair in part.
+// Before Kafka 4.0, no read shows that a broker is unregistered, and no version shows the cordon of a dead one. Kafka
+// cannot validate a reassignment, but checks the list of a new topic in the same way. That needs the permission to
+// create topics.
+func (seen observation) deadBrokersThatKafkaRefuses(ctx context.Context, p *plans.Plan) []state.BrokerID {
 	if seen.client == nil || !p.LeavesLostReplicas() {
 		return nil
 	}

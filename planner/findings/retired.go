@@ -29,7 +29,7 @@ func remainsOfAbsentPrincipals(c *cluster) (found []Finding) {
 	}
 	for _, absent := range c.config.AbsentPrincipals {
 		allowed, denied := plans.SplitDenials(left[absent.Name])
-		base := Finding{Address: plans.AbsentPrincipalKey(absent.Name).Address, Source: absent.Source, subject: absent.Name}
+		base := Finding{Address: plans.PrincipalAddress(absent.Name), Source: absent.Source, subject: absent.Name}
 		undeclarable := lists.Filter(allowed, func(acl state.ACL) bool { return !config.CanDeclare(acl) })
 		if len(undeclarable) > 0 {
 			f := base

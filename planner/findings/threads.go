@@ -7,23 +7,24 @@ import (
 	"ballast/state"
 )
 
-// RestartDropsDefaults is the code of the finding about a thread count for which state.Threads.BreaksRestart is true.
+// RestartDropsDefaults is the code of the finding about a thread count for which state.ThreadPoolSize.BreaksRestart is
+// true.
 const RestartDropsDefaults = "restart_drops_defaults"
 
 // unsafeThreadCounts names the default thread counts that make brokers ignore all broker defaults after a restart.
 func unsafeThreadCounts(c *cluster) (found []Finding) {
 	entity := state.Entity{Block: state.BrokerDefaults.Block}
 	for _, name := range state.ThreadCounts {
-		brokers := c.snapshot.BrokersWhere(name, state.Threads.BreaksRestart)
+		brokers := c.snapshot.BrokersWhere(name, state.ThreadPoolSize.BreaksRestart)
 		if len(brokers) == 0 {
 			continue
 		}
 		summary := fmt.Sprintf("After a restart, %s would ignore all broker defaults", phrase.Brokers(brokers))
-		hasRestarted := func(t state.Threads) bool { return t.BreaksRestart() && t.Running == t.Static }
+		hasRestarted := func(t state.ThreadPoolSize) bool { return t.BreaksRestart() && t.Running == t.Static }
 		if restarted := c.snapshot.BrokersWhere(name, hasRestarted); len(restarted) > 0 {
 			summary = fmt.Sprintf("No broker default is in effect on %s", phrase.Brokers(restarted))
 		}
-		threads := c.snapshot.Broker(brokers[0]).Threads[name]
+		threads := c.snapshot.Broker(brokers[0]).ThreadPools[name]
 		safe := state.NearestThreads(threads.Static, threads.Default)
 		next := safe
 		if !c.snapshot.AllIgnoreDefault(name) {

@@ -74,7 +74,7 @@ func isReportedElsewhere(u state.Unread, d *config.Desired, p *plans.Plan) bool 
 	case state.PartACLs:
 		// Each principal block in the plan's scope reports the unread ACLs as an error.
 		return slices.ContainsFunc(d.Principals, func(b config.Principal) bool {
-			return p.Scope.Has(plans.AccessAddress(config.Grantee{Principal: b.Name}))
+			return p.Scope.Has(plans.PrincipalAddress(b.Name))
 		})
 	default:
 		// A part with a ValueKind, such as the quotas, is declared in blocks that report their own errors.

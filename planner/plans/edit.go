@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 
-	"ballast/config"
 	"ballast/state"
 )
 
@@ -80,7 +79,7 @@ func (k Key) Name() string {
 // ACLKey returns the key of an ACL. Its address has no team, so the key stays the same if the
 // declaration moves to another folder.
 func ACLKey(acl state.ACL) Key {
-	return Key{Address: AccessAddress(config.Grantee{Principal: acl.Principal}), Field: FieldACL, Item: acl.String()}
+	return Key{Address: PrincipalAddress(acl.Principal), Field: FieldACL, Item: acl.String()}
 }
 
 // Compare orders keys by address, field and item.

@@ -134,7 +134,7 @@ func (c *Client) addBrokerConfigs(ctx context.Context, s *state.Snapshot) []stat
 			return
 		}
 		b.Config, b.StaticMinISR, errs[i] = results[0].values, results[0].staticMinISR, results[0].err
-		b.Threads, b.Fallbacks = results[0].threads, results[0].fallbacks
+		b.ThreadPools, b.Fallbacks = results[0].threads, results[0].fallbacks
 	})
 	for _, key := range declarableKeys {
 		if slices.Contains(brokerConfigs, key) || !areAlike(s.Brokers, key) {

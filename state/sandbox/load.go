@@ -109,7 +109,7 @@ func (c *cluster) loadBroker(from *state.Broker) error {
 	if from.StaticMinISR > 0 {
 		b.static[state.MinISRConfig] = fmt.Sprint(from.StaticMinISR)
 	}
-	for key, threads := range from.Threads {
+	for key, threads := range from.ThreadPools {
 		b.static[key] = fmt.Sprint(threads.Static)
 	}
 	for _, configs := range []map[string]state.ConfigValue{from.Fallbacks, from.Config} {

@@ -261,10 +261,10 @@ func (d *declarations) addLockoutConsent() {
 		}
 	}
 	for _, p := range d.Principals {
-		addIf(p.AllowClusterLockout, plans.AccessAddress(config.Grantee{Principal: p.Name}))
+		addIf(p.AllowClusterLockout, plans.PrincipalAddress(p.Name))
 	}
 	for _, p := range d.AbsentPrincipals {
-		addIf(p.AllowClusterLockout, plans.AccessAddress(config.Grantee{Principal: p.Name}))
+		addIf(p.AllowClusterLockout, plans.PrincipalAddress(p.Name))
 	}
 	for _, b := range d.Values {
 		addIf(b.AllowClusterLockout, plans.EntityAddress(b.Entity))

@@ -474,7 +474,7 @@ func TestOutsideCountsWhatAPlanLeavesAlone(t *testing.T) {
 		},
 		Diagnostics: []diag.Diagnostic{own, errorAt("topic.d", "No"), {Severity: diag.SeverityWarning, Address: "topic.e"}},
 	}
-	assert.Equal(t, plans.Outside{Drifted: 2, Errors: 1}, Outside(p, drift, nil))
+	assert.Equal(t, plans.OutsideScope{Drifted: 2, Errors: 1}, Outside(p, drift, nil))
 }
 
 func TestWhenConsentHasItsOwnLineInAReview(t *testing.T) {

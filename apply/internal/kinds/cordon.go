@@ -180,7 +180,7 @@ func (k *Cordon) observeMismatch(t *step.Task, shown session.Reading) step.Obser
 	}
 	// The stage is the same before and after the write. The loop of package apply uses Behind only after Kafka has
 	// accepted the write. It then waits for these brokers, which returned the old value to Read, to catch up.
-	return step.Observation{Stage: step.StageNotStarted, Propagation: &step.Propagation{Behind: shown.Brokers}}
+	return step.Observation{Stage: step.StageNotStarted, ShownByBrokers: &step.Propagation{Behind: shown.Brokers}}
 }
 
 // isCordonOverdue reports whether Kafka has accepted a task's cordon, but the broker has not shown it for

@@ -189,7 +189,7 @@ func TestARunNamesTheBrokerThatLacksAValue(t *testing.T) {
 	k, change := lowerRetention(f, &withDefaults{shown: []string{oneDay, oneWeek, oneDay}})
 	change.Status = step.Submitted
 	require.NoError(t, k.Read([]*step.Task{change}))
-	assert.Equal(t, given.On(2), k.Check(change).Propagation.Behind)
+	assert.Equal(t, given.On(2), k.Check(change).ShownByBrokers.Behind)
 }
 
 func TestEachBrokerIsAskedOnceForTheValuesThatAreDue(t *testing.T) {

@@ -194,7 +194,7 @@ func (k *MoveLogDir) partitionsToRead(tasks []*step.Task, now time.Time) map[sta
 	for _, t := range tasks {
 		id := t.DirMove.Broker
 		canAsk := k.session.View.Alive[id] && !now.Before(k.brokers[id].askAgain)
-		awaitsOtherTask := t.Blocked()
+		awaitsOtherTask := t.AwaitsOtherTask()
 		if canAsk && !awaitsOtherTask {
 			ask[id] = append(ask[id], t.Partition())
 		}
@@ -267,7 +267,7 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 		return step.TopicMissing
 	case !slices.Contains(p.Replicas, id):
 		return step.Conflict("it is no longer on this broker")
-	case t.Blocked():
+	case t.AwaitsOtherTask():
 		return step.NotStarted // The task waits for another one, so Read has not asked for its log dirs.
 	case isOfEarlierRun && !k.session.View.Alive[id]:
 		down := event.ClusterBlocker(stallGate, id, "Start it. Its move then continues.", "broker %d is down", id)

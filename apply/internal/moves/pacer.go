@@ -302,7 +302,7 @@ func (p *pacer) blockerOfPendingMoves() *event.Blocker {
 			continue
 		}
 		awaitsGate := m.Blocker != nil
-		awaitsOtherTask := m.Blocked()
+		awaitsOtherTask := m.AwaitsOtherTask()
 		if !awaitsGate && !awaitsOtherTask {
 			return nil
 		}

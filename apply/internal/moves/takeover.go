@@ -217,7 +217,8 @@ func (k *Reassign) cannotReplace(tp state.TopicPartition, p *state.Partition) *e
 // waste bandwidth and disk space. But if an old replica is out of sync, they can be the fastest way back to redundancy.
 func (k *Reassign) cancelsAtOnce(m *move) bool {
 	isDue := m.Status == step.Pending && m.takeover == plans.CancelFirst && m.PreconditionMet()
-	mustWait := m.Blocked() || m.Blocker.IsLag() // For example, a demotion still expects the earlier move's replicas.
+	// For example, a demotion still expects the earlier move's replicas.
+	mustWait := m.AwaitsOtherTask() || m.Blocker.IsLag()
 	if !isDue || mustWait || k.session.Pause != nil {
 		return false
 	}
@@ -308,6 +309,6 @@ func (m *move) isExemptFromLimits() bool {
 	}
 	// With a limit of one move, m would hold the only slot, and the planned move could never start to replace m.
 	// But while the planned move waits for something else, m keeps copying, and counts like any other move.
-	isReadyToStart := planned.Status == step.Pending && !planned.Blocked() && !planned.Postponed
+	isReadyToStart := planned.Status == step.Pending && !planned.AwaitsOtherTask() && !planned.Postponed
 	return isReadyToStart && planned.replacesEarlier()
 }

@@ -231,7 +231,7 @@ func (g *writeGuard) addWanted(wanted temporary.Wanted, q *queue) {
 // justifiesHold reports whether a move that has not started is a reason to keep its topic's min ISR low. That is so
 // if the move is expected to start, or if the hold may be what the move waits for.
 func (g *writeGuard) justifiesHold(m *move) bool {
-	if m.Status != step.Pending || m.Blocked() || g.session.Stopping {
+	if m.Status != step.Pending || m.AwaitsOtherTask() || g.session.Stopping {
 		return false
 	}
 	if m.Postponed {

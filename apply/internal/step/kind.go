@@ -33,7 +33,7 @@ type Kind interface {
 	// If the cluster lacks a write that Kafka has accepted, either a broker is behind, or somebody has undone the
 	// write. The loop counts the write as undone once the same broker has first shown it and then lacks it. So the
 	// loop needs the responses of single brokers. A kind can supply them in two ways:
-	//   - Check asks the brokers itself, and returns their responses in Observation.Propagation. ACLs are checked this
+	//   - Check asks the brokers itself, and returns their responses in Observation.ShownByBrokers. ACLs are checked this
 	//     way.
 	//   - The kind implements Placer, if its write puts replicas on brokers. The loop then asks the brokers.
 	//

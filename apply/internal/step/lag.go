@@ -33,9 +33,9 @@ func (a *Propagation) Observation(t *Task) Observation {
 	case len(a.Behind) == 0:
 		return Completed
 	case len(a.ShownBy) > 0 && t.Status == Submitted:
-		return Observation{Stage: StageLate, Propagation: a}
+		return Observation{Stage: StageLate, ShownByBrokers: a}
 	}
-	return Observation{Stage: StageNotStarted, Propagation: a}
+	return Observation{Stage: StageNotStarted, ShownByBrokers: a}
 }
 
 // Late is the observation for a task whose write was carried out, but is not shown by the brokers yet. It has no

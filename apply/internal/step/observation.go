@@ -10,15 +10,15 @@ import (
 // Observation is the result of comparing a task with the cluster. The zero value has StageUnknown.
 type Observation struct {
 	Stage Stage
-	// Why is the explanation for the user in StageUnknown, StageUnexpectedResult and StageConflict. In StageLate, the user
-	// sees the explanation only if the task gives up waiting for the brokers to show its write.
+	// Why is the explanation for the user in StageUnknown, StageKafkaDidOtherwise and StageConflict. In StageLate, the
+	// user sees the explanation only if the task gives up waiting for the brokers to show its write.
 	Why string
 	// Remedy is shown after Why. It can be nil.
 	Remedy *diag.Remedy
 	// Blocker is what a task in StageInProgress waits for. It is nil if the task is advancing.
 	Blocker *event.Blocker
-	// Propagation says which brokers show the task's write. It is nil unless brokers were asked individually.
-	Propagation *Propagation
+	// ShownByBrokers says which brokers show the task's write. It is nil unless brokers were asked individually.
+	ShownByBrokers *Propagation
 }
 
 // With returns a copy of the observation with the given remedy.
@@ -32,13 +32,13 @@ type Stage int
 
 // The stages of a task.
 const (
-	StageUnknown          Stage = iota // The cluster cannot be read, so the task neither starts nor ends.
-	StageNotStarted                    // The cluster is as the plan assumes before the task.
-	StageInProgress                    // The cluster is on its way to the planned state.
-	StageCompleted                     // The cluster is as planned.
-	StageLate                          // The request was carried out, but the brokers do not show that yet.
-	StageUnexpectedResult              // The cluster has accepted the request, but did something else.
-	StageConflict                      // Somebody else has changed what the task is about.
+	StageUnknown           Stage = iota // The cluster cannot be read, so the task neither starts nor ends.
+	StageNotStarted                     // The cluster is as the plan assumes before the task.
+	StageInProgress                     // The cluster is on its way to the planned state.
+	StageCompleted                      // The cluster is as planned.
+	StageLate                           // The request was carried out, but the brokers do not show that yet.
+	StageKafkaDidOtherwise              // The cluster has accepted the request, but did something else.
+	StageConflict                       // Somebody else has changed what the task is about.
 )
 
 // These observations are the same for every task.
@@ -58,9 +58,9 @@ func Conflict(why string, args ...any) Observation {
 	return Observation{Stage: StageConflict, Why: fmt.Sprintf(why, args...)}
 }
 
-// Altered returns an observation with StageUnexpectedResult. It formats the explanation like fmt.Sprintf.
+// Altered returns an observation with StageKafkaDidOtherwise. It formats the explanation like fmt.Sprintf.
 func Altered(why string, args ...any) Observation {
-	return Observation{Stage: StageUnexpectedResult, Why: fmt.Sprintf(why, args...)}
+	return Observation{Stage: StageKafkaDidOtherwise, Why: fmt.Sprintf(why, args...)}
 }
 
 // Unreadable returns an observation with StageUnknown. It formats the explanation like fmt.Sprintf.

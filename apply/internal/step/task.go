@@ -112,8 +112,8 @@ func (t *Task) Finished() bool { return t.Status != Pending && t.Status != Submi
 // PreconditionMet reports whether this round has found the cluster as the task needs it to start.
 func (t *Task) PreconditionMet() bool { return t.Seen == StageNotStarted }
 
-// Blocked reports whether the task waits for another task. It is unrelated to the field Blocker, which is about gates.
-func (t *Task) Blocked() bool { return t.WaitReason == AwaitsTask }
+// AwaitsOtherTask reports whether the task waits for another task.
+func (t *Task) AwaitsOtherTask() bool { return t.WaitReason == AwaitsTask }
 
 // WaitIf starts or ends one kind of wait. If the condition holds, the task gets the given reason. If not, a task with
 // that reason becomes Ready, and a task with any other reason keeps it.

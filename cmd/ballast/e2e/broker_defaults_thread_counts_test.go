@@ -39,7 +39,7 @@ func TestTwoStepsDoNotReachAnUnsafeThreadCount(t *testing.T) {
 		// A snapshot without the brokers' own counts gives a plan, which apply then checks.
 		saved := snapshotfile.Read(r, snapshot)
 		for i := range saved.Brokers {
-			saved.Brokers[i].Threads = nil
+			saved.Brokers[i].ThreadPools = nil
 		}
 		var text strings.Builder
 		require.NoError(r, state.Encode(&text, saved))

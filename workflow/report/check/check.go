@@ -271,10 +271,10 @@ func (c checker) stopsOnlyUnusedNodes() bool {
 // broker that does not show its thread counts is assumed to have those of the others.
 func (c checker) restartDropsDefaults() bool {
 	for _, name := range state.ThreadCounts {
-		affected := c.Snapshot.BrokersWhere(name, state.Threads.BreaksRestart)
+		affected := c.Snapshot.BrokersWhere(name, state.ThreadPoolSize.BreaksRestart)
 		for _, id := range c.stopping {
 			b := c.Snapshot.Broker(id) // It is nil for a controller.
-			if slices.Contains(affected, id) || (len(affected) > 0 && b != nil && b.Threads == nil) {
+			if slices.Contains(affected, id) || (len(affected) > 0 && b != nil && b.ThreadPools == nil) {
 				return true
 			}
 		}

@@ -134,8 +134,8 @@ func TestReasons(t *testing.T) {
 	claim("a dead broker is still listed in sync", "would_be_under_min_isr", unread("log_dirs", "3"), dead(3), stop(1))
 
 	unsafeThreads := func(s *scenario) {
-		s.Snapshot.Broker(1).Threads = map[string]state.Threads{"num.io.threads": {Static: 8, Default: 32, Running: 32}}
-		s.Snapshot.Broker(2).Threads = map[string]state.Threads{"num.io.threads": {Static: 16, Default: 32, Running: 32}}
+		s.Snapshot.Broker(1).ThreadPools = map[string]state.ThreadPoolSize{"num.io.threads": {Static: 8, Default: 32, Running: 32}}
+		s.Snapshot.Broker(2).ThreadPools = map[string]state.ThreadPoolSize{"num.io.threads": {Static: 16, Default: 32, Running: 32}}
 	}
 	claim("a thread count is unsafe, and nothing stops", "", unsafeThreads)
 	claim("its broker stops", "restart_drops_defaults", unsafeThreads, stop(1))

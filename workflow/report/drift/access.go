@@ -248,7 +248,7 @@ func (g *UnmanagedGrantee) adviseOnListed(d *config.Desired, isDeclared bool) {
 	if g.Power != "" && !g.isBallast {
 		g.Remedies = append(g.Remedies, diag.Remedy{
 			Purpose: "If no broker or job logs in as it", In: topFolder, Declare: newBlock(d, "absent_principal", g.Principal),
-			Command: phrase.ApplyCommand.With("-target", plans.AccessAddress(config.Grantee{Principal: g.Principal}).Target()),
+			Command: phrase.ApplyCommand.With("-target", plans.PrincipalAddress(g.Principal).Target()),
 			Notes:   []string{"That revokes all its grants, and removes its quotas."},
 		})
 	}

@@ -15,9 +15,9 @@ type UndeclaredTopic struct {
 	Team  string `json:"team,omitempty"`
 }
 
-// AddOwners sets the team of each item that is about a topic, and finds the teams with errors. It also lists
+// AddOwningTeams sets the team of each item that is about a topic, and finds the teams with errors. It also lists
 // the undeclared topics. If there are targets, it lists only those that match.
-func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []string) {
+func (r *Report) AddOwningTeams(d *config.Desired, s *state.Snapshot, targets []string) {
 	for _, items := range [][]Item{r.Durable, r.Transient, r.Leftovers} {
 		for i := range items {
 			if items[i].Topic != "" {
@@ -70,7 +70,7 @@ func matcherOf(d *config.Desired, targets []string) func(plans.Address) bool {
 }
 
 // Failed reports whether the report has an error that does not belong to a team. With targets, any error
-// counts. Call AddOwners first, which finds the team of each error.
+// counts. Call AddOwningTeams first, which finds the team of each error.
 func (r *Report) Failed() bool { return r.Errored && !r.toleratesErrors }
 
 // countUnmanaged counts the topics without a block, including those that need none.

@@ -137,7 +137,7 @@ func objectsOf(p *plans.Plan) []*object {
 	byAddress := map[plans.Address]*object{}
 	at := func(address plans.Address) *object {
 		if g, isPrincipal := address.Grantee(); isPrincipal {
-			address = plans.AbsentPrincipalKey(g.Principal).Address // Keys name a principal without its team.
+			address = plans.PrincipalAddress(g.Principal)
 		}
 		if byAddress[address] == nil {
 			byAddress[address] = &object{address: address}

@@ -73,7 +73,8 @@ func blockDiff(blocks []config.BlockChange, width int) []string {
 // describeOutsideScope returns a line that counts the differences and errors outside the scope of a plan, or "" if
 // there are none.
 func describeOutsideScope(p *plans.Plan, o layout.Options) string {
-	found := NonEmpty(CountIfAny("%s", p.Outside.Drifted, "difference"), CountIfAny("%s", p.Outside.Errors, "error"))
+	outside := p.OutsideScope
+	found := NonEmpty(CountIfAny("%s", outside.Drifted, "difference"), CountIfAny("%s", outside.Errors, "error"))
 	if len(found) == 0 {
 		return ""
 	}

@@ -14,7 +14,7 @@ import (
 
 // parts holds the objects that the loop and each step.Kind share during one run. Commands without a loop, such as
 // pause and cancel, use some of them too.
-type parts struct {
+type components struct {
 	session       *session.Session
 	spec          *step.Spec
 	health        *health.Health
@@ -23,13 +23,13 @@ type parts struct {
 	leaderChanges *step.LeaderBudget
 }
 
-// newParts builds the parts of a run from the session's current view of the cluster. It also sets s.Poll.
-func newParts(s *session.Session, o Options) parts {
+// newComponents builds the parts of a run from the session's current view of the cluster. It also sets s.Poll.
+func newComponents(s *session.Session, o Options) components {
 	spec := step.NewSpec(s, o.Plan, o.Throttle)
 	spec.Declared = cmp.Or(o.Declared, spec.Declared)
 	s.Poll = session.NewPoller(s.View, o.Plan, o.Foresee)
 	h := health.New(s, spec)
-	return parts{
+	return components{
 		session:       s,
 		spec:          spec,
 		health:        h,
@@ -40,7 +40,7 @@ func newParts(s *session.Session, o Options) parts {
 }
 
 // newKinds returns all kinds of step, in the order in which they start within a round.
-func newKinds(r parts) []step.Kind {
+func newKinds(r components) []step.Kind {
 	reassign := moves.NewReassign(r.session, r.spec, r.health, r.disks, r.settings, r.leaderChanges)
 	return []step.Kind{
 		kinds.NewGrant(r.session, r.spec),
