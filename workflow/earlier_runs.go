@@ -19,7 +19,7 @@ import (
 // a revert, but a mistake in a checkout that lacks the other run's edit.
 func warnOfUnfinishedMovesNotInPlan(p *plans.Plan, seen observation) []diag.Diagnostic {
 	ended := map[plans.Address]bool{}
-	for _, earlier := range seen.recorded.UnfinishedPlans() {
+	for _, earlier := range seen.journalState.UnfinishedPlans() {
 		maps.Copy(ended, causesOfUnstartedCopies(earlier, seen.snapshot))
 	}
 	if len(ended) == 0 {

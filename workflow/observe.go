@@ -28,8 +28,8 @@ type observation struct {
 	// live is the cluster exactly as it was read, or nil with a snapshot file. In contrast, snapshot is adjusted for
 	// planning: for example, it has the original value of a min ISR that an apply has temporarily lowered.
 	live *state.Snapshot
-	// recorded is the journal as it was when live was read, or nil with a snapshot file.
-	recorded *journal.State
+	// journalState is the journal as it was when live was read, or nil with a snapshot file.
+	journalState *journal.State
 	// client is nil if the snapshot comes from a file.
 	client *kafka.Client
 	// facts reads extra data for the findings, such as traffic rates and groups. If it is nil, nothing more is read.
@@ -183,7 +183,7 @@ func (seen *observation) readNow(ctx context.Context, ws *workspace, t *trafficM
 	if journalErr != nil {
 		seen.noteUnreadJournal(snap, journalErr)
 	}
-	seen.client, seen.live, seen.recorded = ws.Client, snap, recorded
+	seen.client, seen.live, seen.journalState = ws.Client, snap, recorded
 	seen.options.HasJobs = ws.cursorIn(ctx, recorded).Commit != ""
 	ws.noteJournalHealth(snap)
 	if !extra.skipsFactsForFindings {

@@ -169,9 +169,9 @@ func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans
 func (seen observation) result(planned Planned) Planned {
 	planned.Snapshot = seen.snapshot
 	planned.Plan.CreatesJournal = seen.lacksJournal && len(planned.Plan.Steps) > 0
-	if p := planned.Plan; seen.recorded != nil && !p.Scope.IsMerge && p.CanApply() {
+	if p := planned.Plan; seen.journalState != nil && !p.Scope.IsMerge && p.CanApply() {
 		warnings := slices.Concat(warnOfUnfinishedMovesNotInPlan(p, seen),
-			warnOfLoweringMinISRsRaisedByHand(p, seen.recorded))
+			warnOfLoweringMinISRsRaisedByHand(p, seen.journalState))
 		p.Diagnostics = append(p.Diagnostics, warnings...) // An empty list must not become nil, which is null in JSON.
 	}
 	return planned

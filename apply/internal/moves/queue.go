@@ -19,7 +19,7 @@ type queue struct {
 	front []*move
 	// back has the moves that setAside has taken out of the front. They have not started, and have no blocker.
 	back []*move
-	// isInBack is back as a set. A move's WaitReason cannot serve for that: it starts as Queued, but the loop can
+	// isInBack is back as a set. A move's WaitReason cannot serve for that: it starts as FarBackInQueue, but the loop can
 	// overwrite it while the move is in the back.
 	isInBack map[*move]bool
 }
@@ -83,18 +83,18 @@ func (q *queue) setAside(candidates, chosen []*move) {
 			}
 		}
 		if isInMiddle && isUntouched && !isKeptForReceiver {
-			m.WaitReason = step.Queued
+			m.WaitReason = step.FarBackInQueue
 			q.back = append(q.back, m)
 			q.isInBack[m] = true
 		}
 	}
-	q.front = slices.DeleteFunc(q.front, func(m *move) bool { return m.WaitReason == step.Queued })
+	q.front = slices.DeleteFunc(q.front, func(m *move) bool { return m.WaitReason == step.FarBackInQueue })
 }
 
 // bringToFront undoes setAside. It is called whenever the loop checks all tasks.
 func (q *queue) bringToFront() {
 	for _, m := range q.back {
-		if m.WaitReason == step.Queued {
+		if m.WaitReason == step.FarBackInQueue {
 			m.WaitReason = step.Ready
 		}
 	}

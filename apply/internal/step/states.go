@@ -32,7 +32,7 @@ const (
 	AwaitsTask                           // The plan puts another task first.
 	AwaitsMove                           // An earlier run's move of its partition must end first.
 	AwaitsSpace                          // It does not fit yet, but moves in progress will change the free space.
-	Queued                               // Thousands of others come first, so the loop does not check it in every round.
+	FarBackInQueue                       // Thousands of others come first, so the loop does not check it in every round.
 	ExceedsMaxDuration                   // It would not finish within -max-duration.
 )
 
