@@ -72,7 +72,7 @@ var examples = map[string]struct {
 		},
 	},
 	"thousand-topics": {
-		says: []string{"Plan: 998 to create, 1 to change."},
+		says: []string{"Plan: remaps keys; 998 to create, 1 to change."},
 		holds: func(t *testing.T, s *state.Snapshot) {
 			checkShape(t, s, "orders.eu.events", 24, 3)
 			checkShape(t, s, "support.us.traces", 2, 3)
