@@ -196,7 +196,7 @@ func (l *loader) checkTopicNames(all []*declaration, d *Desired) {
 		}
 		if t.name == d.Journal.Topic {
 			report("journal_topic_declared", "Topic "+phrase.Quote(t.name)+" holds the journal",
-				fmt.Sprintf("ballast manages this topic itself (%s). Remove the block.", d.Journal.Source.Place()))
+				"ballast manages this topic itself. Remove the block, or name another topic in the journal block.")
 		}
 		if first := byName[t.name]; first != nil {
 			first.broken = true

@@ -48,6 +48,12 @@ func (c *Cluster) Close() { c.ws.close() }
 // String names the cluster for a confirmation prompt: `cluster "prod" (id "4L6g")`.
 func (c *Cluster) String() string { return c.ws.describeCluster() }
 
+// HasLocalJournal reports whether the journal is a file, which other machines do not share.
+func (c *Cluster) HasLocalJournal() bool { return c.ws.topicLog == nil }
+
+// PrepareCancel makes the error of an unavailable journal say how to cancel without it.
+func (c *Cluster) PrepareCancel() { c.ws.isCancelling = true }
+
 // PrepareStatusRead shortens the time that all later reads of c.Client wait for the controller, because a status can
 // be reported without a controller. It returns what status.Read needs to report on the cluster.
 func (c *Cluster) PrepareStatusRead() status.Source {

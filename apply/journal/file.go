@@ -44,6 +44,12 @@ func OpenFile(dir, clusterID string) (Log, error) {
 	return f, nil
 }
 
+// HasFile reports whether OpenFile would find a journal, even one that cannot be read.
+func HasFile(dir, clusterID string) bool {
+	_, err := os.Lstat(filepath.Join(dir, LocalDir, clusterID+".journal"))
+	return safeID.MatchString(clusterID) && !errors.Is(err, fs.ErrNotExist)
+}
+
 // file is a Log in a local file, with one line per record.
 type file struct {
 	path string

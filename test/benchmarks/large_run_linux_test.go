@@ -69,7 +69,8 @@ func replaceAllBrokers(b *testing.B) (dir string) {
 	box, err := sandbox.Start(sandbox.Options{Snapshot: snapshot, Speed: 1})
 	require.NoError(b, err)
 	b.Cleanup(func() { box.Close() })
-	text := fmt.Appendf(nil, "cluster \"large\" { bootstrap = [%q] }\n", box.Bootstrap()[0])
+	text := fmt.Appendf(nil, "cluster \"large\" { bootstrap = [%q] }\njournal { backend = \"local\" }\n",
+		box.Bootstrap()[0])
 	for i := range 30 {
 		text = fmt.Appendf(text, "broker \"%d\" { drain = true }\n", BrokerID(i%3, i/3))
 	}

@@ -83,6 +83,7 @@ func newTeamRepository(b *testing.B, topics, teams int, edits ...func(*state.Sna
 	require.NoError(r, err)
 	b.Cleanup(func() { r.box.Close() })
 	r.declare(ConfigFile, `cluster "large" { bootstrap = [%q] }
+	journal { backend = "local" }
 	%s`, r.box.Bootstrap()[0], Scenario{Cluster: Cluster{RF: 3}}.HCL())
 	for team := range teams {
 		r.declare(ConfigFile, "team \"t%d\" { topics = [\"t%[1]d.*\"] }\n", team)

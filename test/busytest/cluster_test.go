@@ -126,6 +126,7 @@ func (c *cluster) fill(sizes []int64) {
 // declare writes a configuration with the topic as it was created, and further blocks.
 func (c *cluster) declare(blocks ...string) {
 	c.write(fmt.Sprintf(`
+		journal { backend = "local" }
 		topic %q {
 			partitions = %d
 			replication_factor = %d

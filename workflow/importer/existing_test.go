@@ -607,7 +607,8 @@ func TestWhereNewTopicsGo(t *testing.T) {
 				topic "a" { clusters = ["dev"] partitions = 1 } topic "b" { clusters = ["dev"] partitions = 1 }`,
 		},
 		{
-			name: "the journal is expected, not declared", clusters: onlyDev, main: "unmanaged {}",
+			name: "the journal is expected, not declared", clusters: onlyDev,
+			main:   "unmanaged {}\njournal { backend = \"local\" }",
 			topics: smallTopics(config.DefaultJournalTopic),
 			warnings: []string{
 				fmt.Sprintf("Drift reports these topics until you add them to unmanaged.expected: [%q]",

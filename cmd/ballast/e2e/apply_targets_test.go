@@ -93,6 +93,7 @@ func TestAPlanAndARunNameTheJournalThatTheyCreate(t *testing.T) {
 func TestARefusalThatHasCreatedTheJournalDoesNotDenyIt(t *testing.T) {
 	b := newBranch(t, topicA)
 	b.write("cluster.hcl", strings.Replace(b.read("cluster.hcl"), `"local"`, `"kafka"`, 1))
+	require.NoError(t, os.RemoveAll(b.dir+"/.ballast"))
 	b.commit(topicA)
 	report := b.TempDir() + "/report.md"
 	out := b.job(exitError, `Created topic "ballast-journal"`, "-report", report)

@@ -76,7 +76,7 @@ var examples = map[string]struct {
 		holds: func(t *testing.T, s *state.Snapshot) {
 			checkShape(t, s, "orders.eu.events", 24, 3)
 			checkShape(t, s, "support.us.traces", 2, 3)
-			assert.Len(t, s.Topics, 1000)
+			assert.Len(t, s.Topics, 1001, "with the journal")
 		},
 	},
 	"broker-classes": {

@@ -42,7 +42,7 @@ func writeShop(ts *testscript.TestScript, _ bool, dirs []string) {
 			block("topic", t.Name, "")
 		}
 		ts.Check(os.MkdirAll(ts.MkAbs(dir), 0o755))
-		ts.Check(os.WriteFile(ts.MkAbs(dir+"/main.hcl"), []byte(text), 0o644))
+		ts.Check(os.WriteFile(ts.MkAbs(dir+"/main.hcl"), []byte(text+localJournalBlock), 0o644))
 	}
 }
 

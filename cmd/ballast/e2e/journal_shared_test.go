@@ -41,6 +41,9 @@ func (s *machine) another() *machine {
 	return out
 }
 
+// localJournalBlock is for tests that stop brokers, fill disks or count writes, and are not about the journal.
+const localJournalBlock = "\njournal { backend = \"local\" }\n"
+
 const kafkaJournalBlock = `journal {
 	backend = "kafka"
 	topic   = "runs"
@@ -126,7 +129,6 @@ func TestAllCommandsUseTheSharedJournal(t *testing.T) {
 	require.NoError(t, cmd.Process.Signal(os.Interrupt))
 	cmd.Wait()
 	assert.Equal(t, exitPartWay, cmd.ProcessState.ExitCode(), "%s", out)
-	assert.NotContains(t, out.String(), "The journal is a local file")
 	assert.NoDirExists(t, filepath.Join(cmd.Dir, ".ballast"), "there is a journal where it ran")
 	text = b.ballast(exitDone, "status")
 	assert.Contains(t, text, "An apply stopped before it finished")
@@ -164,16 +166,10 @@ func TestElectionsAreRecordedInTheCluster(t *testing.T) {
 	assert.NoDirExists(t, filepath.Join(s.dir, ".ballast"), "there is a journal beside the configuration too")
 }
 
-// Without a terminal, apply warns about a local journal, unless the configuration declares one.
-func TestUndeclaredLocalJournalsWarn(t *testing.T) {
+func TestWithoutABlockTheJournalIsInKafka(t *testing.T) {
 	s := newSmallCluster(t)
-	out := s.ballast(exitDone, "apply", "-auto-approve")
-	assert.Contains(t, out, "The journal is a local file")
-	assert.Contains(t, out, `backend = "kafka"`)
-	for _, backend := range []string{"local", "kafka"} {
-		s.declare("journal.hcl", `journal { backend = "`+backend+`" }`)
-		assert.NotContains(t, s.ballast(exitDone, "apply", "-auto-approve"), "The journal is a local file", backend)
-	}
+	s.ballast(exitDone, "apply", "-auto-approve")
+	assert.NoDirExists(t, filepath.Join(s.dir, ".ballast"))
 	topic := s.box.Snapshot().Topic("ballast-journal")
 	require.NotNil(t, topic)
 	assert.Equal(t, "compact", topic.Config["cleanup.policy"].Value)

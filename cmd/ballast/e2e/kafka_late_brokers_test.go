@@ -27,7 +27,7 @@ func TestLateBrokersOnRealKafka(t *testing.T) {
 
 // declareVia writes a configuration whose only bootstrap address is that of one broker.
 func (s *story) declareVia(id state.BrokerID, hcl string) {
-	hcl += fmt.Sprintf("\ncluster \"lab\" { bootstrap = [%q] }\n", s.kafka.Address(id))
+	hcl += localJournalBlock + fmt.Sprintf("cluster \"lab\" { bootstrap = [%q] }\n", s.kafka.Address(id))
 	require.NoError(s, os.WriteFile(filepath.Join(s.dir, "main.hcl"), []byte(hcl), 0o600))
 }
 

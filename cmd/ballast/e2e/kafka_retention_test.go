@@ -42,7 +42,7 @@ func TestAJobKeepsTheRetentionOfOldKafka(t *testing.T) {
 		}
 	}
 	b := newRepository(t)
-	b.write("cluster.hcl", fmt.Sprintf(`cluster "lab" { bootstrap = [%q] }`, live.Bootstrap()[0]))
+	b.write("cluster.hcl", fmt.Sprintf(`cluster "lab" { bootstrap = [%q] }`, live.Bootstrap()[0])+localJournalBlock)
 	b.write("../.gitignore", ".ballast\n")
 	b.commit("")
 	b.job(exitDone, "", "-since", "HEAD")

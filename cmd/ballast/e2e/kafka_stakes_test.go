@@ -57,7 +57,7 @@ func TestStakesOnRealKafka(t *testing.T) {
 			hcl += topicWith(name, "partitions = 1", "replication_factor = 1", "allow_data_loss = true",
 				fmt.Sprintf(`config = { "segment.bytes" = %d, %s }`, segmentBytes, limits))
 		}
-		require.NoError(t, os.WriteFile(filepath.Join(s.dir, "main.hcl"), []byte(hcl), 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(s.dir, "main.hcl"), []byte(hcl+localJournalBlock), 0o644))
 	}
 	declare(false)
 	s.ballast(exitDone, "apply", "-auto-approve")

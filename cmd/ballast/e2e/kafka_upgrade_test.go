@@ -28,6 +28,7 @@ func TestUpgradeOnRealKafka(t *testing.T) {
 	declare := func(more string) {
 		const format = `
 			cluster "real" { bootstrap = [%q] }
+			journal { backend = "local" }
 			apply { gate_settle = "1s" }
 			%s%s
 		`

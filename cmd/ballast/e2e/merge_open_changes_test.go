@@ -284,6 +284,9 @@ func TestAReviewSaysThatItsMergeStopsLaterOnes(t *testing.T) {
 	b.review(exitError, "stops later merges", "-cluster", "lab", "-format", "markdown")
 	b.write("cluster.hcl", strings.Replace(b.read("cluster.hcl"), `"local"`, `"kafka"`, 1))
 	b.commit("")
+	assert.NotContains(t, b.review(exitDone, "", "-cluster", "lab"), "-since", "the next job carries the commit over")
+	b.write("cluster.hcl", strings.Replace(b.read("cluster.hcl"), `"kafka"`, `"local"`, 1))
+	b.commit("")
 	b.review(exitDone, "This merge switches to a journal that has no record of the last applied commit", "-cluster", "lab")
 }
 
@@ -353,5 +356,5 @@ func TestANewJournalNeedsItsPermissionsFirst(t *testing.T) {
 	b.takeSnapshot()
 	b.write("cluster.hcl", switched)
 	b.commit(grant)
-	b.review(exitDone, "switches to a journal")
+	b.review(exitDone, "changes the journal block")
 }

@@ -333,7 +333,7 @@ func TestTheSpaceOfADeletedTopicComesBackAfterAMinute(t *testing.T) {
 	onRemote(t, withJobs(func(s *state.Snapshot, _ *state.Topic, _ *state.Partition) {
 		s.Brokers[0].LogDirs[0].Usable = state.KnownSize(1000)
 	}), func(r *remote) {
-		r.declareOnly(deleteJobs + `
+		r.declareOnly(localJournalBlock + deleteJobs + `
 			topic "orders" {
 				min_insync_replicas = 2
 				replication_factor = 4
