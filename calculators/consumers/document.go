@@ -25,7 +25,7 @@ type Document struct {
 	Topics []Topic `json:"topics"`
 	// Groups is sorted by name.
 	Groups []Group `json:"groups"`
-	// Unread names the brokers that did not list their groups. Those groups are missing from Groups.
+	// Unread says why groups can be missing from Groups, such as a broker that did not list them.
 	Unread []state.Unread `json:"unread"`
 }
 

@@ -18,8 +18,8 @@ import (
 
 // Cluster is the part of a Kafka client that reads consumer groups.
 type Cluster interface {
-	// ListGroups also returns the brokers whose groups could not be listed.
-	ListGroups(context.Context) ([]state.GroupListing, []state.Unread, error)
+	// ListAllGroups also returns why the list can be incomplete.
+	ListAllGroups(context.Context, *state.Snapshot) ([]state.GroupListing, []state.Unread, error)
 	// DescribeGroups returns one group and one error for each listing. The last result is the error of the whole call.
 	DescribeGroups(context.Context, []state.GroupListing) ([]state.Group, []error, error)
 }
@@ -33,12 +33,12 @@ type Cluster interface {
 // listed or described at all.
 func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string) (missed bool, err error) {
 	resizedTopics := resized(r.Before, r.After)
-	listed, unread, err := client.ListGroups(ctx)
+	listed, unread, err := client.ListAllGroups(ctx, r.Before)
 	if err != nil {
 		return false, diag.Fail("Cannot read the consumer groups", "%v", err)
 	}
 	r.Unread = unread
-	chosen, err := matchGroups(globs, listed)
+	chosen, err := matchGroups(globs, listed, len(unread) == 0)
 	if err != nil {
 		return false, err
 	}
@@ -75,8 +75,8 @@ func assignmentMayChange(g *state.Group, isDescribed bool, resizedTopics []Topic
 
 // matchGroups returns the listed groups that match globs, or all of them if there are no globs. A
 // name without wildcards is returned even if it is not listed, because the group may exist although
-// ballast has no permission to list it.
-func matchGroups(globs []string, listed []state.GroupListing) ([]state.GroupListing, error) {
+// ballast has no permission to list it. isComplete is false if the list can lack groups for another cause.
+func matchGroups(globs []string, listed []state.GroupListing, isComplete bool) ([]state.GroupListing, error) {
 	if len(globs) == 0 {
 		return listed, nil
 	}
@@ -86,16 +86,17 @@ func matchGroups(globs []string, listed []state.GroupListing) ([]state.GroupList
 			out = append(out, l)
 		}
 	}
-	// Handle the globs that match no listed group: a wildcard is an error, and an exact name is added.
+	// Handle the globs that match no listed group: an exact name is added, and a wildcard is a mistake.
 	for _, glob := range globs {
 		if slices.ContainsFunc(out, func(l state.GroupListing) bool { return wildcard.Match(glob, l.Name) }) {
 			continue
 		}
-		if strings.ContainsAny(glob, "*?") {
+		if !strings.ContainsAny(glob, "*?") {
+			out = append(out, state.GroupListing{Name: glob})
+		} else if isComplete {
 			return nil, diag.Fail("No consumer group matches "+strconv.Quote(glob),
 				"ballast has permission to see %s. `ballast consumers -group '*'` lists them.", phrase.Count(len(listed), "group"))
 		}
-		out = append(out, state.GroupListing{Name: glob})
 	}
 	return out, nil
 }
