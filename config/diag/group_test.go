@@ -33,7 +33,8 @@ func TestAGroupIsTrueForEachOfItsTopics(t *testing.T) {
 func TestTheTableHidesNothingSerious(t *testing.T) {
 	assert.Len(t, codesByName, len(codes))
 	for _, code := range codes {
-		if code.Kind <= Loss || code.Kind == Unknown {
+		// Some clusters never show all clients. Policies see that warning even if it is turned off.
+		if code.Kind <= Loss || code.Kind == Unknown && code.Name != ClientsUnknown {
 			assert.Equal(t, Never, code.Off, "%s can be turned off, want it always shown", code.Name)
 		}
 		if code.Kind <= Clients {

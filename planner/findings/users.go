@@ -99,10 +99,10 @@ func sumOf(a, b state.Rate) state.Rate {
 }
 
 // mayBeWritten reports whether a topic has traffic or writers, or has records while its traffic is unknown. An
-// approximate rate of 0 can come from one quiet second, so it counts as unknown.
+// approximate rate of 0 can come from one quiet second, so it counts as unknown unless it covers a day.
 func (u Users) mayBeWritten(t *state.Topic) bool {
 	isKnownEmpty := t.Size() == state.KnownSize(0) && !t.HasRemoteData()
-	isRateUnknown := !u.Writes.Known || u.Writes.Approximate
+	isRateUnknown := !u.Writes.Known || u.Writes.Approximate && !lists.All(t.Partitions, hasQuietDay)
 	return u.Writes.BytesPerSecond > 0 || len(u.Writers) > 0 || (isRateUnknown && !isKnownEmpty)
 }
 
@@ -111,13 +111,17 @@ func wasNeverWritten(t *state.Topic) bool {
 	return lists.All(t.Partitions, func(p state.Partition) bool { return p.Offsets != nil && p.Offsets.Latest == 0 })
 }
 
-// hasNoWritesForADay reports whether a topic is known to have had no writes for a day. A rate that does not say which
-// period it covers counts as that of a day.
+// hasNoWritesForADay reports whether a topic is known to have had no writes for a day.
 func hasNoWritesForADay(t *state.Topic) bool {
-	return wasNeverWritten(t) || lists.All(t.Partitions, func(p state.Partition) bool {
-		coversDay := p.TrafficPeriod == 0 || p.TrafficPeriod >= state.Day
-		return p.WriteRate == state.KnownRate(0) && coversDay
-	})
+	return wasNeverWritten(t) || lists.All(t.Partitions, hasQuietDay)
+}
+
+// hasQuietDay reports whether a partition's rate shows a day without writes. An exact rate that does not say which
+// period it covers counts as that of a day. An estimate counts too, as for `topics -idle`: a compacted log gets nothing
+// better if its last records share a timestamp.
+func hasQuietDay(p state.Partition) bool {
+	coversDay := p.TrafficPeriod >= state.Day || p.TrafficPeriod == 0 && !p.WriteRate.Approximate
+	return p.WriteRate.Known && p.WriteRate.BytesPerSecond == 0 && coversDay
 }
 
 // describeClients returns a sentence for each sign that a topic is used, or "" if there is no such sign.
