@@ -119,8 +119,7 @@ func unreadOfTopic(c *clusterModel, live *state.Topic) (missing []config.Missing
 // not shown its defaults. The map known is the value of topic.config.
 func unreadDefaults(c *clusterModel, t *topicModel, known map[string]string) (missing []config.MissingFact) {
 	s := c.snapshot
-	isUnread := func(b state.Broker) bool { return b.Alive && b.Config == nil }
-	if t.change == nil || !slices.ContainsFunc(s.Brokers, isUnread) || !s.IsUnread(state.PartBrokerConfig) {
+	if t.change == nil || !s.HasUnreadDefaults() {
 		return nil
 	}
 	const why = "The topic inherits a config from brokers whose configs are unknown."

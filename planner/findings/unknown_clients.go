@@ -103,6 +103,26 @@ func (t *topicChange) addPossible(code string, missing ...string) {
 	}
 }
 
+// unreadValues adds the possible findings of the configs whose effect is unknown, because configs could not be read.
+func unreadValues(t *topicChange) {
+	if t.Action != plans.Update || t.before.Config != nil && !t.cluster.hasUnreadDefaults() || wasNeverWritten(t.before) {
+		return
+	}
+	for _, k := range t.Config {
+		_, isOldKnown := t.configs.Before(k.Name)
+		_, isNewKnown := t.configs.After(k.Name)
+		// The other rules assume the worst of an old value. For the type of timestamps, either value can be that.
+		if isHarmless(k, t.before) || isNewKnown && (isOldKnown || k.Name != timestampType) {
+			continue
+		}
+		for _, code := range configCodes[k.Name] {
+			if diag.Lookup(code).Kind == diag.Clients {
+				t.addPossible(code, "ballast cannot read all configs that decide its "+k.Name+".")
+			}
+		}
+	}
+}
+
 // joinPossible replaces the possible findings of each edit by one warning. It drops those that are certain anyway.
 func joinPossible(found []Finding, p *plans.Plan) []Finding {
 	type key struct{ code, subject string }
