@@ -58,9 +58,11 @@ type shownConfigs struct {
 func (c *Client) readFromReplicas(
 	ctx context.Context, s *state.Snapshot, topics []*state.Topic, keys []string,
 ) map[string][]shownConfigs {
+	current, _ := c.brokers.current() // A broker that is known to be behind would show an outdated value.
 	brokers := lists.Filter(s.LiveBrokers(), func(id state.BrokerID) bool {
 		u, isUnread := s.FindUnread(state.PartBrokerConfig, fmt.Sprint(id))
-		return !isUnread || u.Cause.IsDenial() // Do not wait again for a broker that has just failed to respond.
+		responds := !isUnread || u.Cause.IsDenial() // Do not wait again for a broker that has just failed to respond.
+		return responds && slices.Contains(current, c.brokers.withID(id))
 	})
 	asked := topicsByBroker(topics)
 	results, errs := make([][]configResult, len(brokers)), make([]error, len(brokers))
