@@ -443,7 +443,7 @@ func TestAReviewReplacesItsPlanOrFails(t *testing.T) {
 	assert.Contains(t, h.comment(number), "do not merge yet")
 	h.commit(topicA + topicC)
 	h.review(exitDone, number, "HEAD~2")
-	assert.Contains(t, h.comment(number), "### lab: 1 to create")
+	assert.Contains(t, h.comment(number), "### lab: adds a risk; 1 to create")
 
 	h.forge.Fail(forgetest.Status(403))
 	out := h.review(exitError, number, "HEAD~2")

@@ -333,12 +333,12 @@ func TestDefaultsWithoutABlockAreListedUntilTheyAreImported(t *testing.T) {
 	b.ballast(exitDone, "No drift.", "drift", "-include", "undeclared")
 }
 
-func TestQuotasThatCannotBeReadAreNeitherAnErrorNorFine(t *testing.T) {
+func TestDeniedQuotasAreNotReportedAsChecked(t *testing.T) {
 	b := importTeams(t, func(s *state.Snapshot) {
 		s.Values = map[string]*state.ValueSet{state.Quotas.Block: {Unreadable: "denied", Denied: true}}
 	})
 	metrics := filepath.Join(t.TempDir(), "drift.prom")
-	b.ballast(exitDone, "Not checked: quotas", "drift", "-include", "undeclared", "-metrics", metrics)
+	b.ballast(exitError, "Not checked: quotas", "drift", "-include", "undeclared", "-metrics", metrics)
 	assert.NotContains(t, read(metrics), "ballast_values_undeclared{")
 }
 

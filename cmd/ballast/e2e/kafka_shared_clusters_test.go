@@ -19,6 +19,7 @@ func TestPermissionsOnRealKafka(t *testing.T) {
 	s := newSecureStory(t, true)
 	s.run("none on the cluster", everydayTasksNeedNoPermissionOnTheCluster)
 	s.run("logins", anApplicationLogsIn)
+	s.run("unseen groups", unseenGroupsHoldADeletion)
 	// This story must be the last, because it leaves a quota behind.
 	s.run("as documented", documentedPermissionsAreEnoughAndNeeded)
 }

@@ -66,7 +66,9 @@ func TestATitleSaysHowMuchIsDeleted(t *testing.T) {
 		"old records": {
 			writtenFor(26), byAge, "deletes data (about 17 GB)", plain, "up to 17.3 million of 22.5 million records (about 17 GB)",
 		},
-		"records that expire within a day": {writtenFor(6.5), byAge, "deletes data (about 432 MB)", plain, "of 5.62 million"},
+		"records that expire within a day": {
+			writtenFor(6.5), byAge, plain, plain, "of 5.62 million records at first (an unknown part of 5.6 GB)",
+		},
 		"young records": {
 			writtenFor(2), byAge, "can delete data (none before LATER)", "can delete data (none before LATER)",
 			"no record before LATER",

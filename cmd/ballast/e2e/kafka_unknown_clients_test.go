@@ -1,0 +1,68 @@
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"ballast/state"
+	"ballast/test/wait"
+)
+
+// unseenGroupsHoldADeletion tries to delete an idle topic while a DENY rule hides a group, and while a partition of
+// __consumer_offsets is offline. The cluster must keep one replica of each such partition.
+func unseenGroupsHoldADeletion(t *testing.T, s *story) {
+	s.createTopic(state.NewTopic{Name: "archive", Assignments: [][]state.BrokerID{{1}}})
+	s.createTopic(state.NewTopic{Name: "probe", Assignments: [][]state.BrokerID{{1}}})
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.kafka.Bootstrap()...))
+	require.NoError(t, err)
+	t.Cleanup(client.Close)
+	old := &kgo.Record{Topic: "archive", Value: []byte("old"), Timestamp: time.Now().Add(-2 * state.Day)}
+	require.NoError(t, client.ProduceSync(t.Context(), old).FirstErr())
+	admin := kadm.NewClient(client)
+	wait.Until(t, "a group has read the other topic", func() bool {
+		return admin.CommitAllOffsets(t.Context(), "secret", kadm.Offsets{"probe": {0: {Topic: "probe", LeaderEpoch: -1}}}) == nil
+	})
+	everything := kadm.NewACLs().Allow("User:me").AllowHosts("*").Operations(kadm.OpAll).
+		ResourcePatternType(kadm.ACLPatternLiteral).Topics("*").Groups("*").Clusters()
+	denial := kadm.NewACLs().Deny("User:me").DenyHosts("*").Operations(kadm.OpDescribe).
+		ResourcePatternType(kadm.ACLPatternLiteral).Groups("secret")
+	for _, rule := range []*kadm.ACLBuilder{denial, everything} {
+		_, err := admin.CreateACLs(t.Context(), rule)
+		require.NoError(t, err)
+	}
+	localCluster := strings.Replace(secureCluster(s), `backend = "kafka"`, `backend = "local"`, 1)
+	s.put("main.hcl", localCluster+`absent_topic "archive" { max_bytes = "1GB" }`+onlyUnused("[]"))
+
+	s.awaitPlan(exitError, `ballast cannot read the offsets of group "secret"`)
+	s.ballast(exitError, "apply", "-auto-approve")
+	_, err = admin.DeleteACLs(t.Context(), denial)
+	require.NoError(t, err)
+	s.awaitPlan(exitDone, "archive")
+
+	require.NoError(t, s.kafka.Stop(3))
+	s.awaitPlan(exitError, "a partition of __consumer_offsets is offline")
+	s.ballast(exitError, "apply", "-auto-approve")
+	require.NotNil(t, s.metadata().Topic("archive"))
+	require.NoError(t, s.kafka.Restart(3))
+	s.awaitPlan(exitDone, "archive")
+	s.ballast(exitDone, "apply", "-auto-approve")
+}
+
+// awaitPlan repeats a plan until it has an exit code and says something.
+func (s *story) awaitPlan(code int, says string) {
+	s.Helper()
+	var last string
+	defer func() { s.Log(last) }()
+	wait.Until(s, fmt.Sprintf("the plan exits with %d, and says %q", code, says), func() bool {
+		cmd, out := s.command("plan")
+		_ = cmd.Run()
+		last = out.String()
+		return cmd.ProcessState.ExitCode() == code && strings.Contains(strings.Join(strings.Fields(last), " "), says)
+	})
+}
