@@ -94,11 +94,12 @@ var refusedEdits = map[string]string{
 	"delete a granted topic": deleting("granted") + forbidding("plan", "deleted_topic_in_use"),
 	"delete a table":         deleting("table") + policyOf(`lookup(topic.config, "cleanup.policy", "") != "compact"`),
 	"delete by the min ISR":  deleting("idle") + policyOf(`topic.min_insync_replicas != 1`),
-	"cut by size":            configuring("read", "retention.bytes", "1000") + forbidding("change", "unread_records_deleted"),
-	"cut by age":             configuring("read", "retention.ms", "1d") + forbidding("change", "unread_records_deleted"),
-	"grow an input":          declaring("read", "partitions = 2") + forbidding("change", "streams_input_grows"),
-	"grow a joined topic":    declaring("joined", "partitions = 2") + forbidding("change", "grown_topic_in_use"),
-	"grow a busy topic":      declaring("busy", "partitions = 2") + forbidding("change", "grown_topic_in_use"),
+	"cut by size": configuring("read", "retention.bytes", "1000") +
+		forbidding("change", "unread_records_deleted"),
+	"cut by age":          configuring("read", "retention.ms", "1d") + forbidding("change", "unread_records_deleted"),
+	"grow an input":       declaring("read", "partitions = 2") + forbidding("change", "streams_input_grows"),
+	"grow a joined topic": declaring("joined", "partitions = 2") + forbidding("change", "grown_topic_in_use"),
+	"grow a busy topic":   declaring("busy", "partitions = 2") + forbidding("change", "grown_topic_in_use"),
 	"grow a table": declaring("table", "partitions = 2\nignore_config = [\"*\"]") +
 		policyOf(`change.partitions_added == 0 || lookup(change.config_before, "cleanup.policy", "") != "compact"`),
 	"compact":    configuring("granted", "cleanup.policy", "compact") + forbidding("change", "keyless_records_refused"),
@@ -170,7 +171,7 @@ var absences = map[state.Part]func(*state.Snapshot){
 	state.PartOffsets:      eachPartition(func(p *state.Partition) { p.Offsets = nil; withoutRates(p) }),
 	state.PartLogDirs:      withoutSizes,
 	state.PartTopicConfig:  eachTopic(func(t *state.Topic) { t.Config = nil }),
-	state.PartACLs:         func(s *state.Snapshot) { s.Access = &state.Access{Authorizer: true, Unreadable: "a timeout"} },
+	state.PartACLs:         func(s *state.Snapshot) { s.Access.ACLs, s.Access.Unreadable = nil, "a timeout" },
 	state.PartBrokerConfig: func(s *state.Snapshot) { s.Brokers[0].Config = nil },
 	state.PartTopic:        withoutOtherTopics,
 	state.PartTopicList:    withoutOtherTopics,
@@ -180,7 +181,8 @@ var absences = map[state.Part]func(*state.Snapshot){
 	state.BrokerDefaults.Part(): func(s *state.Snapshot) { s.Values[state.BrokerDefaults.Block].Unreadable = "a timeout" },
 }
 
-// The exceptions of TestNoPolicyPassesWithoutItsFacts. docs/reference/language.md lists them, too.
+// The exceptions of TestNoPolicyPassesWithoutItsFacts. Two more have their own tests: a topic that was never written,
+// and ACLs that a host shows to nobody. docs/reference/language.md lists all of them.
 var (
 	// Many users may describe only their own topics, so the clients of other topics never count.
 	ofHiddenTopics = []string{"grow an input", "throttle producers"}
@@ -324,7 +326,8 @@ func TestAPolicyAboutAnotherWarningDoesNotBlameAMissingFact(t *testing.T) {
 }
 
 func TestAnExemptionByNameReleasesADeletion(t *testing.T) {
-	condition := `!contains(change.risks, "deleted_topic_in_use") && topic.min_insync_replicas == 1 || topic.name == "idle"`
+	condition := `!contains(change.risks, "deleted_topic_in_use") && topic.min_insync_replicas == 1` +
+		` || topic.name == "idle"`
 	noErrors(t, planOf(loadHCL(t, deleting("idle")+policyOf(condition)), lacking(state.PartGroups, state.PartTopicConfig)))
 }
 
@@ -340,12 +343,15 @@ func TestOnlyAQuietDayShowsThatATopicIsIdle(t *testing.T) {
 		edit   func(*state.Topic, *state.Partition)
 		isIdle bool
 	}{
-		"a quiet day":                  {func(*state.Topic, *state.Partition) {}, true},
-		"a quiet day without sizes":    {func(_ *state.Topic, p *state.Partition) { p.Size = state.Size{} }, true},
-		"an estimated quiet day":       {func(_ *state.Topic, p *state.Partition) { p.WriteRate.Approximate = true }, true},
-		"no rate":                      {func(_ *state.Topic, p *state.Partition) { withoutRates(p) }, false},
-		"a quiet hour":                 {func(_ *state.Topic, p *state.Partition) { p.TrafficPeriod = state.Day / 24 }, false},
-		"no write ever":                {func(_ *state.Topic, p *state.Partition) { withoutRates(p); p.Offsets.Latest = 0 }, true},
+		"a quiet day":               {func(*state.Topic, *state.Partition) {}, true},
+		"a quiet day without sizes": {func(_ *state.Topic, p *state.Partition) { p.Size = state.Size{} }, true},
+		"an estimated quiet day":    {func(_ *state.Topic, p *state.Partition) { p.WriteRate.Approximate = true }, true},
+		"no rate":                   {func(_ *state.Topic, p *state.Partition) { withoutRates(p) }, false},
+		"a quiet hour":              {func(_ *state.Topic, p *state.Partition) { p.TrafficPeriod /= 24 }, false},
+		"no write ever": {func(_ *state.Topic, p *state.Partition) {
+			withoutRates(p)
+			p.Offsets.Latest = 0
+		}, true},
 		"no record of the last week":   {emptied("604800000", 0), true},
 		"no record of the last minute": {emptied("60000", 0), false},
 		"a recent purge":               {emptied("604800000", 1e6), false},

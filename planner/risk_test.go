@@ -120,7 +120,9 @@ func TestWhatAPlanSaysOfAnEdit(t *testing.T) {
 		"no room for a marker": {
 			configuring("busy", "max.message.bytes", "77"), nil, "max_message_bytes_lowered", "revoke their Write",
 		},
-		"room for a marker":   {configuring("busy", "max.message.bytes", "78"), nil, "max_message_bytes_lowered", "batch.size"},
+		"room for a marker": {
+			configuring("busy", "max.message.bytes", "78"), nil, "max_message_bytes_lowered", "batch.size",
+		},
 		"an expiring history": {history(1, ""), nil, "special_topic", "Debezium"},
 		"a compacted history": {history(1, forever+`, "cleanup.policy" = "compact"`), nil, "special_topic", "Debezium"},
 		"a split history":     {history(6, forever), nil, "special_topic", "Debezium"},

@@ -1,7 +1,7 @@
 package state
 
 // TopicDisagreement is a topic's own config on which the brokers with its replicas disagree. Each of them applies its
-// value to its logs. On Kafka 4.4, a broker that restarts can give a deleted topic's configs to a new topic of that name.
+// value to its logs. On Kafka 4.4, a broker that restarts can give a deleted topic's configs to its successor.
 type TopicDisagreement struct {
 	Topic, Key string
 	// Sides has each value, with the brokers that show it.

@@ -63,7 +63,8 @@ func (c *cluster) whyMissing(t *state.Topic, facts diag.Facts) []string {
 }
 
 func reasonsFor(gaps []gap, facts diag.Facts) []string {
-	return lists.Map(lists.Filter(gaps, func(g gap) bool { return g.facts&facts != 0 }), func(g gap) string { return g.why })
+	relevant := lists.Filter(gaps, func(g gap) bool { return g.facts&facts != 0 })
+	return lists.Map(relevant, func(g gap) string { return g.why })
 }
 
 // lacksTraffic reports whether a partition may be written at an unknown rate. That needs no failed read: a rate needs

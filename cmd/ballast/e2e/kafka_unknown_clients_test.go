@@ -25,8 +25,9 @@ func unseenGroupsHoldADeletion(t *testing.T, s *story) {
 	old := &kgo.Record{Topic: "archive", Value: []byte("old"), Timestamp: time.Now().Add(-2 * state.Day)}
 	require.NoError(t, client.ProduceSync(t.Context(), old).FirstErr())
 	admin := kadm.NewClient(client)
+	offsets := kadm.Offsets{"probe": {0: {Topic: "probe", LeaderEpoch: -1}}}
 	wait.Until(t, "a group has read the other topic", func() bool {
-		return admin.CommitAllOffsets(t.Context(), "secret", kadm.Offsets{"probe": {0: {Topic: "probe", LeaderEpoch: -1}}}) == nil
+		return admin.CommitAllOffsets(t.Context(), "secret", offsets) == nil
 	})
 	everything := kadm.NewACLs().Allow("User:me").AllowHosts("*").Operations(kadm.OpAll).
 		ResourcePatternType(kadm.ACLPatternLiteral).Topics("*").Groups("*").Clusters()

@@ -52,7 +52,8 @@ func DeclaredSide(d state.TopicDisagreement, block *config.Topic) state.ConfigSi
 func (r *Report) AddDisagreements(d *config.Desired, found []state.TopicDisagreement, scope plans.Scope) {
 	for _, disagreement := range found {
 		if scope.HasKey(plans.ConfigKey(disagreement.Topic, disagreement.Key)) {
-			r.Durable = append(r.Durable, DisagreementItem(disagreement, DeclaredSide(disagreement, d.Topic(disagreement.Topic))))
+			wanted := DeclaredSide(disagreement, d.Topic(disagreement.Topic))
+			r.Durable = append(r.Durable, DisagreementItem(disagreement, wanted))
 		}
 	}
 	r.Drifted = r.hasDrift()
