@@ -45,7 +45,7 @@ func TestToMapIsChargedForComparingItsElements(t *testing.T) {
 	for i := range 1000 {
 		attributes[strconv.Itoa(i)] = cty.True
 	}
-	tomap := pureFunctions(&budget.Budget{Left: 10 * len(attributes)})["tomap"]
+	tomap := pureFunctions(&budget.Budget{Left: 10 * len(attributes)}, &misleading{})["tomap"]
 	_, err := tomap.Call([]cty.Value{cty.ObjectVal(attributes)})
 	require.Error(t, err, "tomap compares all pairs of 1000 elements, but pays at most 10 units per element")
 }

@@ -29,7 +29,6 @@ var standardFunctions = map[string]function.Function{
 	"compact":         stdlib.CompactFunc,
 	"concat":          stdlib.ConcatFunc,
 	"contains":        stdlib.ContainsFunc,
-	"csvdecode":       stdlib.CSVDecodeFunc,
 	"distinct":        stdlib.DistinctFunc,
 	"element":         stdlib.ElementFunc,
 	"flatten":         stdlib.FlattenFunc,
@@ -83,7 +82,6 @@ var standardFunctions = map[string]function.Function{
 	"indent":     withCheck(stdlib.IndentFunc, checkIndent),
 	"tonumber":   withCheck(stdlib.MakeToFunc(cty.Number), checkNumberText),
 	"setproduct": withCheck(stdlib.SetProductFunc, checkProduct),
-	"yamldecode": yamlDecode,
 }
 
 // checkNumberText keeps tonumber from converting a text such as "1e999999" to a huge number.
@@ -116,7 +114,7 @@ func checkNumbers(args []cty.Value) error {
 
 // pureFunctions returns all functions of the language except file() and env(). Expensive calls are
 // charged to the given budget.
-func pureFunctions(b *budget.Budget) map[string]function.Function {
+func pureFunctions(b *budget.Budget, found *misleading) map[string]function.Function {
 	out := map[string]function.Function{
 		"alltrue":        quantifier(false),
 		"anytrue":        quantifier(true),
@@ -124,6 +122,8 @@ func pureFunctions(b *budget.Budget) map[string]function.Function {
 		"startswith":     stringPredicate(strings.HasPrefix),
 		"endswith":       stringPredicate(strings.HasSuffix),
 		"sum":            sum,
+		"yamldecode":     yamlDecode(found),
+		"csvdecode":      withCheck(stdlib.CSVDecodeFunc, found.checkCSVHeader),
 	}
 	maps.Copy(out, standardFunctions)
 	for name, f := range out {
@@ -135,6 +135,7 @@ func pureFunctions(b *budget.Budget) map[string]function.Function {
 	for name, cost := range functionCosts {
 		out[name] = withCheck(out[name], func(args []cty.Value) error { return b.Spend(cost(args)) })
 	}
+	out["jsondecode"] = withCheckOnce(out["jsondecode"], found.checkJSONKeys)
 	out["jsondecode"] = withCheckOnce(out["jsondecode"], func(args []cty.Value) error { return checkJSON(b, args) })
 	for name, call := range budget.RegexCalls {
 		out[name] = withCheckOnce(out[name], func(args []cty.Value) error { return b.SpendOnRegex(call, args) })

@@ -82,7 +82,8 @@ func (d *Desired) Identity() Identity {
 // ReadIdentities returns the cluster blocks of a configuration, and ignores its errors. The argument commit is
 // as in Options. The result is empty only if the directory has no configuration.
 func ReadIdentities(dir string, commit hclfile.Dir) Identities {
-	if l := Load(dir, Options{Commit: commit, Offline: true, Blocks: []string{"cluster"}}).loader; l != nil {
+	o := Options{Commit: commit, Offline: true, Lenient: true, Blocks: []string{"cluster"}}
+	if l := Load(dir, o).loader; l != nil {
 		return l.identities
 	}
 	return nil
@@ -120,7 +121,7 @@ func (l *loader) loadID(label string) string {
 	// calling loadID again.
 	nested := Load(l.dir, Options{
 		Cluster: label, Commit: l.options.Commit, Edited: l.options.Edited,
-		Offline: true, Blocks: []string{"cluster"}, skipsIDs: true,
+		Offline: true, Lenient: true, Blocks: []string{"cluster"}, skipsIDs: true,
 	}).loader
 	if nested == nil {
 		return ""

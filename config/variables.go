@@ -339,6 +339,7 @@ func (l *loader) readVarFile(path string) []*hclsyntax.Attribute {
 		return nil
 	}
 	f := hclfile.Parse(path, src)
+	f.RefuseMisleadingText()
 	l.files[path] = f
 	for _, d := range f.Diags {
 		l.add(d)
@@ -346,7 +347,7 @@ func (l *loader) readVarFile(path string) []*hclsyntax.Attribute {
 	if f.Body == nil {
 		return nil
 	}
-	l.budget.Meter(f.Body)
+	l.instrument(f.Body)
 	for _, b := range f.Body.Blocks {
 		l.add(diag.ErrorAt("unknown_block", "Unexpected block in a file of variables",
 			"Such a file has only attributes: NAME = VALUE", b.TypeRange))
@@ -404,7 +405,7 @@ func (l *loader) evaluateInput(v *variable, in *input, defaultValue cty.Value) c
 // a valid cty.Value even if there is an error, so the caller can charge it to the budget.
 func (l *loader) unconvertedValue(v *variable, in *input, defaultValue cty.Value) (cty.Value, cty.Type, error) {
 	if in.expr != nil {
-		value, err := constantValue(in.expr)
+		value, err := l.constantValue(in.expr)
 		return value, v.declaredType, err
 	}
 	if textType := v.textType(defaultValue); textType.IsPrimitiveType() {
@@ -455,13 +456,13 @@ func (l *loader) parseValue(name, text string) (cty.Value, error) {
 	if diags.HasErrors() {
 		return cty.DynamicVal, errors.New(diags[0].Detail)
 	}
-	l.budget.Meter(e)
-	return constantValue(e)
+	l.instrument(e)
+	return l.constantValue(e)
 }
 
 // constantValue evaluates an expression that must not use variables or functions.
-func constantValue(e hclsyntax.Expression) (cty.Value, error) {
-	value, diags := e.Value(nil)
+func (l *loader) constantValue(e hclsyntax.Expression) (cty.Value, error) {
+	value, diags, _ := l.evaluateChecked(e, nil)
 	if diags.HasErrors() {
 		return cty.DynamicVal, errors.New(diags[0].Detail)
 	}

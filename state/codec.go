@@ -18,6 +18,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"ballast/internal/lists"
+	"ballast/internal/textfile"
 )
 
 // This file reads and writes snapshots as JSON files. document.go has the types of the JSON format.
@@ -104,19 +105,11 @@ func ReadFile(path string) (*Snapshot, []string, error) {
 // and warnings refer to the document by the given name, which is usually its path. Unknown fields are
 // ignored, since a newer version of ballast may have written them. A warning names one of them.
 func Decode(r io.Reader, name string) (*Snapshot, []string, error) {
-	var text bytes.Buffer
-	if f, ok := r.(*os.File); ok {
-		if info, err := f.Stat(); err == nil {
-			text.Grow(int(info.Size()) + bytes.MinRead) // This saves copying a large buffer many times.
-		}
-	}
-	if _, err := text.ReadFrom(r); err != nil {
+	text, err := textfile.Read(r, textfile.MaxDocumentBytes)
+	if err != nil {
 		return nil, nil, fmt.Errorf("cannot read %s: %w", name, err)
 	}
-	if bytes.HasPrefix(text.Bytes(), []byte("\xff\xfe")) || bytes.HasPrefix(text.Bytes(), []byte("\xfe\xff")) {
-		return nil, nil, fmt.Errorf("%s is in UTF-16, as PowerShell's > writes it; use `ballast snapshot -out FILE`", name)
-	}
-	s, warnings, err := decode(bytes.TrimPrefix(text.Bytes(), []byte("\ufeff"))) // Its Out-File adds this mark to UTF-8.
+	s, warnings, err := decode(text)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w; create the snapshot again with `ballast snapshot`", name, err)
 	}

@@ -2,6 +2,7 @@ package hclfile
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
@@ -9,12 +10,12 @@ import (
 	"ballast/config/diag"
 )
 
-// Format formats a file and keeps its comments. Formatting the result again
+// Format formats a text as Read returns it, and keeps its comments. Formatting the result again
 // changes nothing. If the file has syntax errors, Format returns them instead.
 func Format(name string, src []byte) ([]byte, []diag.Diagnostic) {
-	src = bytes.TrimPrefix(src, []byte("\ufeff"))
-	if diags := Parse(name, src).Diags; diag.HasErrors(diags) {
-		return nil, diags
+	f := Parse(name, src)
+	if f.RefuseMisleadingText(); diag.HasErrors(f.Diags) {
+		return nil, f.Diags
 	}
 	out := normalizeLines(hclwrite.Format(normalizeLines(src)))
 	// Aligning a line can move the comment of the line above it, so formatting is repeated until nothing
@@ -31,13 +32,13 @@ func Format(name string, src []byte) ([]byte, []diag.Diagnostic) {
 	return nil, []diag.Diagnostic{diag.ErrorAt("not_formattable", "Cannot format the file", detail, Start(name))}
 }
 
-// normalizeLines converts line breaks to \n, and removes empty lines at both ends of the file.
+// normalizeLines removes empty lines at both ends of the file.
 func normalizeLines(src []byte) []byte {
-	src = bytes.Trim(bytes.ReplaceAll(src, []byte("\r\n"), []byte("\n")), "\n")
+	src = bytes.Trim(src, "\n")
 	if len(src) == 0 {
 		return nil
 	}
-	return append(src, '\n')
+	return append(slices.Clip(src), '\n')
 }
 
 // ValueText returns a value as HCL.

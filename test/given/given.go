@@ -11,6 +11,9 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
+
 	"ballast/state"
 )
 
@@ -119,4 +122,21 @@ func Down(s *state.Snapshot, ids ...state.BrokerID) *state.Snapshot {
 		}
 	}
 	return s
+}
+
+// Encodings has the ways in which editors and shells save a text, by name.
+var Encodings = map[string]encoding.Encoding{
+	"UTF-8":             unicode.UTF8,
+	"UTF-8 with a mark": unicode.UTF8BOM,
+	"UTF-16LE":          unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
+	"UTF-16BE":          unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
+}
+
+// Encoded returns the bytes of a text in one of Encodings.
+func Encoded(name, text string) string {
+	content, err := Encodings[name].NewEncoder().String(text)
+	if err != nil {
+		panic(err)
+	}
+	return content
 }

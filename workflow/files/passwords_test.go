@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"ballast/test/given"
 )
 
 func passwordFile(t *testing.T, text string) string {
@@ -36,6 +38,8 @@ func TestADoubtfulPasswordIsMissingAndIsNotRepeated(t *testing.T) {
 		"{\"a.1\": \"secret\xff\"}":          "not a string in UTF-8",
 		`{"a.1": "secret\ud800"}`:            "not a string in UTF-8",
 		`{"a.1": null}`:                      "empty",
+		`{"a.1": "secret\bar"}`:              "invisible character",
+		"\xff\xfe{\x00\x00\xd8}\x00":         "invalid UTF-16",
 		`{"a.1": ""}`:                        "empty",
 		`{"a.1": "secret\n"}`:                "line break",
 	} {
@@ -74,4 +78,19 @@ func TestOnlyALowerVersionOfTheSameUserSpoilsAPassword(t *testing.T) {
 		_, err := lookUp(key)
 		assert.NoError(t, err, key)
 	}
+}
+
+func TestAPasswordIsTheSameInEachEncoding(t *testing.T) {
+	for name := range given.Encodings {
+		password, err := Passwords(passwordFile(t, given.Encoded(name, `{"a.1": "µ²😀"}`)))("a.1")
+		require.NoError(t, err, name)
+		assert.Equal(t, "µ²😀", password, name)
+	}
+}
+
+func TestAFileOfPasswordsHasALimit(t *testing.T) {
+	name := passwordFile(t, `{"a.1": "secret"}`)
+	require.NoError(t, os.Truncate(name, maxPasswordFile+1))
+	_, err := Passwords(name)("a.1")
+	assert.ErrorContains(t, err, "too large")
 }

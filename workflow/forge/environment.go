@@ -9,6 +9,8 @@ import (
 	"os"
 	"strconv"
 	"strings"
+
+	"ballast/internal/textfile"
 )
 
 // Environment returns the value of an environment variable, as os.Getenv does. It is the only source of this package's
@@ -120,7 +122,7 @@ func (env Environment) reviewInEvent() (Review, error) {
 	var event struct {
 		Pull githubPull `json:"pull_request"`
 	}
-	text, err := os.ReadFile(env("GITHUB_EVENT_PATH"))
+	text, err := textfile.ReadFile(env("GITHUB_EVENT_PATH"), textfile.MaxDocumentBytes)
 	if err = cmp.Or(err, json.Unmarshal(text, &event)); err != nil {
 		return Review{}, fmt.Errorf("cannot read GITHUB_EVENT_PATH (%w). Set BALLAST_FORGE_REQUEST instead", err)
 	}

@@ -19,6 +19,10 @@ import (
 // The journal's cursor lists those earlier commits. No other commit is used, because it could be a draft
 // that nobody has reviewed. A version "can read" a part if that part has no errors in it.
 //
+// An earlier ballast may have applied what is an error today, such as a key that an object has twice. So a part that no
+// applied commit can supply is read again with config.Options.Lenient. That is only the last resort: if a job has
+// refused the part, a lenient reading would count its changes as applied, and lose its revocations.
+//
 // An earlier commit is often evaluated only for some teams. Package config marks the other teams as Broken, just like
 // teams with errors. So a version cannot read the teams that were skipped either.
 
@@ -40,6 +44,8 @@ type Version struct {
 	Commit string
 	Dir    string // Dir is the configuration's path in the repository.
 	Tree   string // Tree is git's tree id of that directory. The caller of NewVersion sets it.
+	// ReadLeniently evaluates the same commit with config.Options.Lenient. It is nil if that would change nothing.
+	ReadLeniently func() (*Version, error)
 
 	// folders has git's tree id of each team's folder, which changes whenever a file in it does.
 	folders map[string]string
@@ -84,6 +90,24 @@ func (read Reader) usable(commit, dir string, only config.Part) (*Version, error
 		return nil, nil
 	}
 	return v, err
+}
+
+// Applied is the Reader for a commit that was applied. No job applies a commit with SharedErrors, so an earlier ballast
+// must have accepted those. Such a commit is read leniently.
+func (read Reader) Applied(commit, dir string, only config.Part) (*Version, error) {
+	v, err := read(commit, dir, only)
+	if err == nil && len(SharedErrors(v.Loaded)) > 0 {
+		return v.Lenient()
+	}
+	return v, err
+}
+
+// Lenient returns the version as an earlier ballast has read it.
+func (v *Version) Lenient() (*Version, error) {
+	if v.ReadLeniently == nil {
+		return v, nil
+	}
+	return v.ReadLeniently()
 }
 
 // topFolder stands for the top folder in place of a team's name.
@@ -195,6 +219,7 @@ type Versions []*Version
 //
 // If newest is nil, the last applied commit takes its place. If that commit is unusable, the result is empty.
 func ReadBase(newest *Version, lastApplied []state.AppliedCommit, read Reader) (base Versions, err error) {
+	read = read.Applied
 	if newest == nil && len(lastApplied) > 0 {
 		if newest, err = read.usable(lastApplied[0].Commit, lastApplied[0].Dir, config.Part{}); err != nil {
 			return nil, err
@@ -203,7 +228,29 @@ func ReadBase(newest *Version, lastApplied []state.AppliedCommit, read Reader) (
 	if newest == nil {
 		return nil, nil
 	}
-	base = Versions{newest}
+	return withFallbacks(newest.withoutRefusedTeams(lastApplied), lastApplied, read)
+}
+
+// withoutRefusedTeams marks the teams as Broken that the job of v has refused, if v has no errors today. For example,
+// an earlier ballast could not read UTF-16. The changes of those teams were never applied.
+func (v *Version) withoutRefusedTeams(lastApplied []state.AppliedCommit) *Version {
+	if len(lastApplied) <= 1 || lastApplied[0].Commit != v.Commit || !v.isComplete() {
+		return v
+	}
+	var refused []string
+	for _, earlier := range lastApplied[1:] {
+		refused = append(refused, earlier.Teams...)
+	}
+	loaded := *v.Loaded
+	loaded.Desired = v.Desired.WithoutTeams(refused)
+	partial := NewVersion(v.Commit, v.Dir, &loaded, v.folders)
+	partial.Tree = v.Tree
+	return partial
+}
+
+// withFallbacks returns the newest version, followed by those that can fill in for its parts with errors.
+func withFallbacks(newest *Version, lastApplied []state.AppliedCommit, read Reader) (Versions, error) {
+	base := Versions{newest}
 	if newest.isComplete() {
 		return base, nil
 	}
@@ -213,10 +260,8 @@ func ReadBase(newest *Version, lastApplied []state.AppliedCommit, read Reader) (
 		}
 		// The last applied commit can fill in for any team, but an older commit only for the teams that it lists.
 		// The teams that are skipped count as broken in v, so nothing is taken from their folders.
-		var only config.Part
-		if i == 0 {
-			only.Team = newest.needsTeam
-		} else {
+		only := config.Part{Team: newest.needsTeam}
+		if i > 0 {
 			only.Team = func(t *config.Team) bool { return slices.Contains(applied.Teams, t.Name) }
 		}
 		v, err := read.usable(applied.Commit, applied.Dir, only)
@@ -227,7 +272,27 @@ func ReadBase(newest *Version, lastApplied []state.AppliedCommit, read Reader) (
 			base = append(base, v)
 		}
 	}
-	return base, nil
+	return base.withLenientReadings()
+}
+
+// withLenientReadings appends lenient versions, as long as some part is in none. It starts with the oldest commit,
+// because the cursor keeps that one only if jobs have refused the part ever since.
+func (vs Versions) withLenientReadings() (Versions, error) {
+	readsEverything := NewVersion("", "", config.Empty(), nil)
+	all := vs
+	for _, v := range slices.Backward(vs) {
+		if v.ReadLeniently == nil || len(all.combine().unknownIn(readsEverything)) == 0 {
+			continue
+		}
+		lenient, err := v.ReadLeniently()
+		if err != nil {
+			return nil, err
+		}
+		if len(SharedErrors(lenient.Loaded)) == 0 {
+			all = append(all, lenient)
+		}
+	}
+	return all, nil
 }
 
 // HasPrincipals reports whether any of the versions declares access.

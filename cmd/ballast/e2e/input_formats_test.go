@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"ballast/test/given"
 )
 
 func TestLineEndingsMeanNothingAndAreKept(t *testing.T) {
@@ -39,10 +41,37 @@ principal "User:app" {
 	}
 }
 
-func TestASnapshotInUTF16NamesTheFlagOut(t *testing.T) {
-	b := newBranch(t, topicA)
-	require.NoError(t, os.WriteFile(b.snapshotFile(), []byte("\xff\xfe{\x00}\x00"), 0o600))
-	b.ballast(exitError, "snapshot -out", "plan", "-snapshot", b.snapshotFile())
+func TestDocumentsAreReadInEachEncoding(t *testing.T) {
+	b := newBranch(t, topicC)
+	b.ballast(exitDone, "", "snapshot", "-out", b.snapshotFile())
+	plan := b.ballast(exitDone, "", "plan", "-json", "-snapshot", b.snapshotFile())
+	documents := map[string]string{
+		"show":               plan[:strings.Index(plan, "\n")+1],
+		"topics -snapshot":   read(b.snapshotFile()),
+		"reassignment -pins": `{"partitions": [{"topic": "a", "partition": 0, "replicas": [1]}]}`,
+		"fmt -check":         "topic \"a\" {}\n",
+	}
+	file := filepath.Join(t.TempDir(), "input")
+	for command, text := range documents {
+		outputs := map[string]bool{}
+		for name := range given.Encodings {
+			content := given.Encoded(name, strings.ReplaceAll(text, "\n", "\r\n"))
+			require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
+			code, out, errOut := ballast(append(strings.Fields(command), file)...)
+			require.Equal(t, exitDone, code, "%s in %s: %s", command, name, errOut)
+			outputs[ages.ReplaceAllString(out, "")] = true
+		}
+		assert.Len(t, outputs, 1, command)
+	}
+}
+
+// ages matches how old a snapshot is.
+var ages = regexp.MustCompile(`(?m)^.*(ago|just now).*$`)
+
+func TestFmtRefusesALoneCR(t *testing.T) {
+	b := newRepository(t)
+	b.write("main.hcl", "# Topics\rtopic \"a\" {}\r")
+	b.ballast(exitError, "CR alone", "fmt")
 }
 
 func TestBootstrapAddressesMeanTheSameEverywhere(t *testing.T) {

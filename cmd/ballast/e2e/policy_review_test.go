@@ -27,11 +27,10 @@ func TestAReviewChecksAStricterPolicyThatHidesErrors(t *testing.T) {
 	b.reviewOf(exitError, "No.", topicA+policyOf(`can(regex("^b", topic.name))`))
 }
 
-func TestAPolicysVoidGlobFailsOnlyTheReviewThatAddsIt(t *testing.T) {
+func TestAPolicysVoidGlobIsAnError(t *testing.T) {
 	void := strings.Replace(policyOf("topic.partitions > 0"), "{", "{\ntopics = [\"*\", \"!a\"]", 1)
 	b := newBranch(t, topicA)
 	b.reviewOf(exitError, "To exempt a topic", topicA+void)
-	b.job(exitDone, "")
-	b.ballast(exitDone, "can match no topic", "plan")
-	b.reviewOf(exitDone, "1 to create", topicA+topicC+void)
+	b.job(exitError, "can match no name")
+	b.reviewOf(exitDone, "1 to create", topicA+topicC)
 }

@@ -91,19 +91,21 @@ func (c *krb5Conf) read(path string, depth int) error {
 	if depth > maxIncludeDepth {
 		return invalid(setting, "includes itself. Remove that line")
 	}
-	content, err := readFile(setting, path)
+	content, err := readText(setting, path)
 	if err != nil {
 		return err
 	}
 	// scope says where the current line is. Inside "EXAMPLE.COM = {" below [realms], it is
 	// {"realms", "EXAMPLE.COM"}.
 	var scope []string
-	for i, line := range strings.Split(strings.TrimPrefix(string(content), "\ufeff"), "\n") {
-		line = strings.TrimSpace(comment.ReplaceAllString(line, ""))
+	for i, raw := range strings.Split(strings.ReplaceAll(string(content), "\r\n", "\n"), "\n") {
+		line := strings.TrimSpace(comment.ReplaceAllString(raw, ""))
 		name, value, isAssignment := strings.Cut(line, "=")
 		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
 		include := includeLine.FindStringSubmatch(line)
 		switch {
+		case strings.Contains(raw, "\r"):
+			return invalid(setting, "has a line that ends in CR alone. Save it with LF or CRLF line ends")
 		case line == "" || line == "{": // There is nothing to record.
 		case include != nil:
 			directive, target := include[1], include[2]

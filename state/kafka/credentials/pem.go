@@ -17,6 +17,8 @@ import (
 	"unicode/utf16"
 
 	"github.com/youmark/pkcs8"
+
+	"ballast/internal/textfile"
 )
 
 // This file decodes certificates and private keys in the PEM format, including encrypted keys.
@@ -32,7 +34,11 @@ var errOldEncryption = errors.New("has a key with an encryption that ballast can
 // caller loads it from the store.
 func decodePEM(content []byte) (store, error) {
 	var s store
-	for _, block := range pemBlock.FindAllStringSubmatch(string(content), -1) {
+	text, err := textfile.Decode(content)
+	if err != nil {
+		return s, errDamaged
+	}
+	for _, block := range pemBlock.FindAllStringSubmatch(string(text), -1) {
 		kind := block[1]
 		body := strings.Join(strings.Fields(block[2]), "")
 		if strings.Contains(body, "DEK-Info") { // This header marks OpenSSL's old encryption, and is not base64.

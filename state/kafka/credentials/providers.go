@@ -79,7 +79,7 @@ func (p *settings) lookUp(property, provider, path, key string) (string, error) 
 		}
 		return values[key], err
 	case directoryProvider:
-		content, err := readFile(fileDescription, filepath.Join(path, key))
+		content, err := readText(fileDescription, filepath.Join(path, key))
 		return strings.TrimRight(string(content), "\r\n"), err
 	}
 	return "", invalid(property, "uses %q of config.providers, which ballast does not support. "+

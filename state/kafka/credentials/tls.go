@@ -7,11 +7,12 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"slices"
 	"sync"
+
+	"ballast/internal/textfile"
 )
 
 // SettingError says what is wrong with a property, or with an attribute of a block.
@@ -135,7 +136,7 @@ func (t TLS) identityFiles() (joined []byte) {
 		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 			return nil
 		}
-		content, _ := readAtMost(path, maxFileBytes) // Decoding the file fails in the same way.
+		content, _ := readFile("", path) // Decoding the file fails in the same way.
 		joined = append(joined, content...)
 	}
 	return joined
@@ -210,23 +211,34 @@ const maxFileBytes = 16 << 20
 
 // readFile reads the file that a setting names. Its errors do not quote the path, because a user
 // may have put the secret itself into the setting by mistake.
-func readFile(setting, path string) ([]byte, error) {
-	content, err := readAtMost(path, maxFileBytes+1) // The extra byte shows whether the file exceeds the limit.
+func readFile(setting, path string) (content []byte, err error) {
+	f, err := os.Open(path)
+	if err == nil {
+		defer f.Close()
+		content, err = textfile.ReadBytes(f, maxFileBytes)
+	}
 	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
-		return nil, invalid(setting, "cannot be read: %v. Check the path", pathErr.Err)
+		err = pathErr.Err
 	}
-	if len(content) > maxFileBytes {
-		return nil, invalid(setting, "is too large. Check the path")
+	if err != nil {
+		return nil, invalid(setting, "cannot be read: %v. Check the path", err)
 	}
-	return content, err
+	return content, nil
 }
 
-// readAtMost returns the start of a file, up to limit bytes.
-func readAtMost(path string, limit int64) ([]byte, error) {
-	f, err := os.Open(path)
+// readText is readFile for a text, which it decodes.
+func readText(setting, path string) ([]byte, error) {
+	content, err := readFile(setting, path)
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
-	return io.ReadAll(io.LimitReader(f, limit))
+	return decodeText(setting, content)
+}
+
+func decodeText(setting string, content []byte) ([]byte, error) {
+	text, err := textfile.Decode(content)
+	if err != nil {
+		return nil, invalid(setting, "cannot be read: %v", err)
+	}
+	return text, nil
 }

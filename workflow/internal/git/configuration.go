@@ -7,8 +7,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/config/hclfile"
 	"ballast/internal/lists"
 	"ballast/workflow/merge"
@@ -43,13 +45,19 @@ func (c *Checkout) ReadHead(ctx context.Context, onDisk string, o config.Options
 	o.Commit = files
 	o.Cache = &c.Cache
 	o.FolderIDs = files.teamFolders()
-	return &History{Checkout: c, Latest: files.version(c.Head, c.Dir, config.Load(onDisk, o))}, c.Err()
+	return &History{Checkout: c, Latest: c.load(files, c.Head, c.Dir, onDisk, o)}, c.Err()
 }
 
-// version returns the configuration that was loaded from the tree.
-func (t *tree) version(commit, dir string, loaded *config.Loaded) *merge.Version {
-	v := merge.NewVersion(commit, dir, loaded, t.teamFolders())
-	v.Tree = t.objects["."].id
+// load evaluates the files of a commit's directory. onDisk is as for ReadHead.
+func (c *Checkout) load(files *tree, commit, dir, onDisk string, o config.Options) *merge.Version {
+	v := merge.NewVersion(commit, dir, config.Load(onDisk, o), files.teamFolders())
+	v.Tree = files.objects["."].id
+	if diag.HasErrors(v.Diagnostics) && !o.Lenient {
+		o.Lenient = true
+		v.ReadLeniently = sync.OnceValues(func() (*merge.Version, error) {
+			return c.load(files, commit, dir, onDisk, o), c.Err()
+		})
+	}
 	return v
 }
 
@@ -88,7 +96,7 @@ func (h *History) Read(ctx context.Context, commit, dir string, only config.Part
 		Cache:        &h.Cache,
 		FolderIDs:    files.teamFolders(),
 	}
-	return files.version(commit, dir, config.Load(dir, o)), h.Err()
+	return h.load(files, commit, dir, dir, o), h.Err()
 }
 
 // HasMoved reports whether the head's block has moved from dir to the head's directory since a commit.

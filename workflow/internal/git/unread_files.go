@@ -10,6 +10,7 @@ import (
 
 	"ballast/config/hclfile"
 	"ballast/internal/lists"
+	"ballast/internal/textfile"
 	"ballast/workflow/merge"
 )
 
@@ -97,7 +98,8 @@ func (c *Checkout) headers(
 			if err != nil {
 				return nil, err
 			}
-			if headers := hclfile.Headers(name, src); len(headers) > 0 {
+			text, _ := textfile.Decode(src) // A file that is no text has no blocks.
+			if headers := hclfile.Headers(name, text); len(headers) > 0 {
 				found[name] = headers
 			}
 		}

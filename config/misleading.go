@@ -1,0 +1,131 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/zclconf/go-cty/cty"
+
+	"ballast/config/internal/budget"
+	"ballast/internal/phrase"
+)
+
+// This file finds values that can be evaluated, but not as their author meant them, such as an object that has a key
+// twice. The checks change no value and raise no error of HCL, which try() would replace by a fallback. They only leave
+// a note, and the loader reports it after the evaluation. With Options.Lenient, it does not.
+
+// misleading notes the first such value in one evaluation.
+type misleading struct{ first *hcl.Diagnostic }
+
+// note takes a nil place for the whole expression. The summary must not quote a value, which can be a secret.
+func (m *misleading) note(summary, detail string, at *hcl.Range) {
+	if m.first == nil {
+		m.first = &hcl.Diagnostic{Severity: hcl.DiagError, Summary: summary, Detail: detail, Subject: at}
+	}
+}
+
+func (m *misleading) noteDuplicate(key, firstPlace, secondPlace string, at *hcl.Range) {
+	m.note("Duplicate key", fmt.Sprintf("The key %s is at %s, and again at %s. Join the two entries.",
+		phrase.Quote(key), firstPlace, secondPlace), at)
+}
+
+// evaluateChecked is like budget.Evaluate. If the expression is misleading, that is its only error.
+func (l *loader) evaluateChecked(
+	e hclsyntax.Expression, ctx *hcl.EvalContext,
+) (v cty.Value, diags hcl.Diagnostics, isMisleading bool) {
+	l.misleading.first = nil
+	v, diags = l.budget.Evaluate(e, ctx)
+	found := l.misleading.first
+	if found == nil || l.options.Lenient {
+		return v, diags, false
+	}
+	if found.Subject == nil {
+		found.Subject = e.Range().Ptr()
+	}
+	return v, hcl.Diagnostics{found}, true
+}
+
+// instrument changes a syntax tree, so that evaluating it spends from the budget, and notes duplicate keys.
+func (l *loader) instrument(root hclsyntax.Node) {
+	l.budget.Meter(root)
+	isConfig := map[hclsyntax.Node]bool{} // keyPlaces checks these.
+	_ = hclsyntax.VisitAll(root, func(node hclsyntax.Node) hcl.Diagnostics {
+		if b, ok := node.(*hclsyntax.Block); ok && b.Type != "locals" && b.Body.Attributes["config"] != nil {
+			isConfig[b.Body.Attributes["config"].Expr] = true
+		}
+		if object, ok := node.(*hclsyntax.ObjectConsExpr); ok && len(object.Items) > 1 && !isConfig[object] {
+			places := map[string]*hcl.Range{}
+			for i, item := range object.Items {
+				key := hclsyntax.ParenthesesExpr{Expression: item.KeyExpr, SrcRange: item.KeyExpr.Range()}
+				object.Items[i].KeyExpr = &watchedKey{key, l.misleading, places, i == 0}
+			}
+		}
+		return nil
+	})
+}
+
+// watchedKey wraps a key of an object. It compares values, since a key can be computed.
+type watchedKey struct {
+	hclsyntax.ParenthesesExpr
+	found *misleading
+	// places has the keys so far in this evaluation of the object.
+	places  map[string]*hcl.Range
+	isFirst bool
+}
+
+// UnwrapExpression lets hcl read the key as a keyword, as in the type object({ a = string }).
+func (e *watchedKey) UnwrapExpression() hcl.Expression { return e.Expression }
+
+// Value implements hcl.Expression.
+func (e *watchedKey) Value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
+	if e.isFirst {
+		clear(e.places)
+	}
+	v, diags := e.Expression.Value(ctx)
+	if key, err := asText(v); err == nil {
+		if first := e.places[key]; first != nil {
+			e.found.noteDuplicate(key, place(*first), place(e.SrcRange), &e.SrcRange)
+		}
+		e.places[key] = &e.SrcRange
+	}
+	return v, diags
+}
+
+// checkJSONKeys notes a key that an object has twice. checkJSON must have limited the depth.
+func (m *misleading) checkJSONKeys(args []cty.Value) error {
+	text := budget.TextOf(args[0])
+	placeOf := func(end int64) string { return fmt.Sprintf("line %d of the JSON", 1+strings.Count(text[:end], "\n")) }
+	decoder := jsontext.NewDecoder(strings.NewReader(text), jsontext.AllowDuplicateNames(true),
+		jsontext.AllowInvalidUTF8(true))
+	ends := map[int]map[string]int64{} // It has the offsets after the keys of the open object at each depth.
+	for token, err := decoder.ReadToken(); err == nil; token, err = decoder.ReadToken() {
+		depth := decoder.StackDepth()
+		switch parent, tokens := decoder.StackIndex(depth); {
+		case token.Kind() == '{':
+			ends[depth] = map[string]int64{}
+		case parent == '{' && tokens%2 == 1:
+			key := cty.NormalizeString(token.String())
+			if first, twice := ends[depth][key]; twice {
+				m.noteDuplicate(key, placeOf(first), placeOf(decoder.InputOffset()), nil)
+				return nil
+			}
+			ends[depth][key] = decoder.InputOffset()
+		}
+	}
+	return nil
+}
+
+// checkCSVHeader notes a table that csvdecode would read as a single column.
+func (m *misleading) checkCSVHeader(args []cty.Value) error {
+	header, _, _ := strings.Cut(strings.TrimLeft(budget.TextOf(args[0]), "\n"), "\n")
+	if strings.ContainsAny(header, ";\t") && !strings.Contains(header, ",") {
+		m.note("The CSV has semicolons or tabs between its columns", "Save it with commas as separators.", nil)
+	}
+	return nil
+}
+
+// misleadingError is the error of a converter whose result is valid with Options.Lenient.
+type misleadingError struct{ error }
