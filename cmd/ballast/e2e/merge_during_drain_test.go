@@ -90,14 +90,6 @@ func TestAnEndedPauseIsNotBlamed(t *testing.T) {
 	assert.NotContains(t, b.ballast(exitDone, "2 moves left", "status"), "pause")
 }
 
-func TestReclaimFirstStopsNoMerge(t *testing.T) {
-	b := newBranch(t, topicA)
-	b.write("cluster.hcl", strings.Replace(b.read("cluster.hcl"), "apply {", "apply {\n reclaim_first = true", 1))
-	b.merge(exitDone, "", topicA+`ignore_warning "copies_before_cut" {}`)
-	b.ballast(exitDone, "reclaim_first has no effect", "validate")
-	b.merge(exitDone, "Deleted", aIsAbsent)
-}
-
 func TestOneCronJobPerHourOutlastsTheTimeouts(t *testing.T) {
 	var cron struct{ Spec struct{ Schedule string } }
 	parseYAML(t, "../../../examples/kubernetes/apply.yaml", &cron)

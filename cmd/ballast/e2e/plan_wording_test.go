@@ -76,12 +76,6 @@ func TestAReviewSaysThatAMinISRWaitsForReplicasInSync(t *testing.T) {
 		"may have to wait", "only once enough replicas are in sync", "min_isr_equals_rf", "!will refuse", "!under_min_isr")
 }
 
-func TestFilesThatNameAFormerWarningStayReadable(t *testing.T) {
-	b := newBranch(t, topicA)
-	b.commit(topicA + "ignore_warning \"writes_refused\" {}\n" + policyOf(`!contains(plan.risks, "writes_refused")`))
-	assert.Equal(t, 2, strings.Count(b.ballast(exitDone, "", "validate"), "No plan has the warning"))
-}
-
 func TestAReviewSaysThatALooserRuleMovesNothing(t *testing.T) {
 	rules := func(replicas, leaders string) string {
 		return topicWith("a", "replicas { "+replicas+" }", "leaders { "+leaders+" }")

@@ -10,13 +10,12 @@ import (
 	"ballast/test/slow"
 )
 
-func TestAMixedPolicyStopsAllButUrgentWork(t *testing.T) {
+func TestAMixedPolicyStopsAllButPauseAndCancel(t *testing.T) {
 	b := newBranch(t, topicA)
 	mixed := topicA + policyOf("topic.keyed || plan.acls_granted == 0")
 	b.merge(exitError, "cannot be enforced", mixed+bIsAbsent+demoted(1))
 	b.ballast(exitError, "plan.edits", "validate")
-	b.apply(exitError, "cannot be enforced", "broker.1", "topic.a")
-	b.apply(exitDone, "cannot be enforced", "broker.1")
+	b.apply(exitError, "cannot be enforced", "broker.1")
 	b.ballast(exitDone, "", "pause")
 	b.ballast(exitDone, "", "cancel", "-auto-approve")
 

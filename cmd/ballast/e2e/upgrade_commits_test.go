@@ -118,3 +118,23 @@ func TestABaseWithAVoidGlobIsReadWithoutAJournal(t *testing.T) {
 	b.job(exitDone, "", "-since", "HEAD~1")
 	assert.Empty(t, b.liveUsers())
 }
+
+func TestFormerNamesAreErrorsExceptInOldCommits(t *testing.T) {
+	for name, text := range map[string]string{
+		"reclaim_first":     "apply { reclaim_first = true }",
+		"copies_before_cut": `ignore_warning "copies_before_cut" {}`,
+		"writes_refused":    policyOf(`!contains(plan.risks, "writes_refused")`),
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBranch(t, topicA)
+			cluster := b.read("cluster.hcl")
+			b.write("cluster.hcl", cluster[:strings.Index(cluster, "apply {")])
+			applied := b.commit(topicA + text)
+			b.ballast(exitError, name, "validate")
+			b.editCursor(func(c *journal.Cursor) { c.Commit = applied })
+			b.write("cluster.hcl", cluster)
+			b.reviewOf(exitDone, "1 to create", topicA+topicC)
+			b.job(exitDone, "1 topic created")
+		})
+	}
+}
