@@ -299,12 +299,12 @@ func (k *kindTest) checkScope() {
 	}
 }
 
-func TestAPlanOfAnotherRevisionGetsAClearError(t *testing.T) {
+func TestAPlanOfALaterRevisionGetsAClearError(t *testing.T) {
 	t.Parallel()
 	k := &kindTest{T: t, dir: t.TempDir()}
-	k.put("old.plan",
-		strings.Replace(read(kindsDir+"reassign.plan"), fmt.Sprintf(`"revision":%d,`, plans.Revision), "", 1))
-	_, _, errOut := ballast("show", filepath.Join(k.dir, "old.plan"))
+	k.put("later.plan",
+		strings.Replace(read(kindsDir+"reassign.plan"), `"revision":2,`, `"revision":999,`, 1))
+	_, _, errOut := ballast("show", filepath.Join(k.dir, "later.plan"))
 	assert.Contains(t, errOut, "another version of ballast made this plan")
 	assert.Contains(t, errOut, "Make another plan")
 }
