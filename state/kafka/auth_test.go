@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
@@ -161,4 +162,33 @@ func TestAClientThatHasAuthenticatedIsNotToldToAddSASL(t *testing.T) {
 	_, err = kafka.Dial(t.Context(), kafka.Options{Bootstrap: c.ListenAddrs(), SASL: who})
 	require.Error(t, err)
 	assert.Regexp(t, ": it closes the connection$", err.Error())
+}
+
+func TestASCRAMPasswordIsHashedAsItIsWritten(t *testing.T) {
+	const password = "µ² pa´ss"
+	addrs, config := secure(t, connection.ScramSHA512, kfake.Superuser(connection.ScramSHA512, "other", password))
+	who := &connection.SASL{Mechanism: connection.ScramSHA512, Username: "other", Password: password}
+	_, err := dial(t, kafka.Options{Bootstrap: addrs, TLS: config, SASL: who}).Snapshot(t.Context())
+	assert.NoError(t, err)
+}
+
+func TestOnlyALoginThatIsRefusedForNowIsRepeated(t *testing.T) {
+	for message, works := range map[string]bool{"[7]: Too many connects": true, "[7]: Access denied": false} {
+		t.Run(message, func(t *testing.T) {
+			c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser(connection.Plain, "me", "pw"))
+			require.NoError(t, err)
+			defer c.Close()
+			c.ControlKey(kmsg.SASLAuthenticate.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+				refusal := r.ResponseKind().(*kmsg.SASLAuthenticateResponse)
+				refusal.ErrorCode, refusal.ErrorMessage = kerr.SaslAuthenticationFailed.Code, &message
+				return refusal, nil, true // This refuses only the first login.
+			})
+			who := &connection.SASL{Mechanism: connection.Plain, Username: "me", Password: "pw"}
+			client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: c.ListenAddrs(), SASL: who})
+			if err == nil {
+				defer client.Close()
+			}
+			assert.Equal(t, works, err == nil, "%v", err)
+		})
+	}
 }
