@@ -4,6 +4,7 @@ package lists
 import (
 	"cmp"
 	"slices"
+	"sort"
 )
 
 // Map applies a function to each element, and returns the results. It returns nil for an empty list.
@@ -48,6 +49,24 @@ func Set[T comparable](list []T) map[T]bool {
 // SortedUnique returns a sorted copy of a list, without duplicates.
 func SortedUnique[S cmp.Ordered](names []S) []S {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+// ByKey returns the elements of a list by their keys, in their order.
+func ByKey[T any, K comparable](list []T, key func(T) K) map[K][]T {
+	index := map[K][]T{}
+	for _, element := range list {
+		k := key(element)
+		index[k] = append(index[k], element)
+	}
+	return index
+}
+
+// SortedRun returns the part of a sorted list for which compare is 0. It must be negative before that part, and
+// positive after it.
+func SortedRun[T any](sorted []T, compare func(T) int) []T {
+	start := sort.Search(len(sorted), func(i int) bool { return compare(sorted[i]) >= 0 })
+	end := sort.Search(len(sorted), func(i int) bool { return compare(sorted[i]) > 0 })
+	return sorted[start:end:end]
 }
 
 // GroupBy splits a list into groups of items with the same key. The groups are in the order in which their

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"ballast/config"
 	"ballast/config/diag"
@@ -102,6 +103,8 @@ func accessElsewhere(c *cluster) (found []Finding) {
 			kept[acl.Principal] = append(kept[acl.Principal], acl)
 		}
 	}
+	vital := sync.OnceValue(c.snapshot.Access.VitalPrincipals)
+	blocks := lists.ByKey(c.config.Principals, func(p config.Principal) string { return p.Name })
 	for _, g := range revokedFrom {
 		if keepsAccessInTeam[g] {
 			continue // The plan only narrows the access in this team, so it does not look like a retirement.
@@ -109,30 +112,31 @@ func accessElsewhere(c *cluster) (found []Finding) {
 		if len(kept[g.Principal]) == 0 {
 			continue // The principal loses all its ALLOW rules.
 		}
-		if slices.Contains(c.snapshot.Access.VitalPrincipals(), g.Principal) {
+		if slices.Contains(vital(), g.Principal) {
 			continue // The brokers or ballast may run as this principal, so never suggest retiring it.
 		}
-		f := Finding{Code: "principal_keeps_access", Address: plans.AccessAddress(g), subject: g.Address()}
-		f.Summary = fmt.Sprintf("Principal %q keeps %s", g.Principal, phrase.List("%s", kept[g.Principal]))
-		f.Detail = "This plan revokes its access only to some resources."
-		// A user that is still declared is in use, perhaps by another team. The emptied block does not count.
-		declaresIt := func(p config.Principal) bool {
-			return p.Name == g.Principal && (len(p.ACLs) > 0 || p.Folder != g.Team)
-		}
-		if !slices.ContainsFunc(c.config.Principals, declaresIt) {
-			f.Remedies = append(f.Remedies, diag.Remedy{
-				Purpose: "To retire it",
-				In:      "the top folder",
-				Declare: fmt.Sprintf("absent_principal %q {}", g.Principal),
-			})
-		}
-		isBlock := func(p config.Principal) bool { return p.Name == g.Principal && p.Folder == g.Team }
-		if i := slices.IndexFunc(c.config.Principals, isBlock); i >= 0 {
-			f.Source = c.config.Principals[i].Source
-		}
-		found = append(found, f)
+		found = append(found, keptElsewhere(g, kept[g.Principal], blocks[g.Principal]))
 	}
 	return found
+}
+
+// keptElsewhere returns the finding of accessElsewhere for a grantee. blocks has all blocks of its principal.
+func keptElsewhere(g config.Grantee, kept []state.ACL, blocks []config.Principal) Finding {
+	f := Finding{Code: "principal_keeps_access", Address: plans.AccessAddress(g), subject: g.Address()}
+	f.Summary = fmt.Sprintf("Principal %q keeps %s", g.Principal, phrase.List("%s", kept))
+	f.Detail = "This plan revokes its access only to some resources."
+	// A user that is still declared is in use, perhaps by another team. The emptied block does not count.
+	if !slices.ContainsFunc(blocks, func(p config.Principal) bool { return len(p.ACLs) > 0 || p.Folder != g.Team }) {
+		f.Remedies = append(f.Remedies, diag.Remedy{
+			Purpose: "To retire it",
+			In:      "the top folder",
+			Declare: fmt.Sprintf("absent_principal %q {}", g.Principal),
+		})
+	}
+	if i := slices.IndexFunc(blocks, func(p config.Principal) bool { return p.Folder == g.Team }); i >= 0 {
+		f.Source = blocks[i].Source
+	}
+	return f
 }
 
 // granteesThatOnlyLoseAccess returns the pairs of a principal and a team that lose an ALLOW rule, sorted. It skips

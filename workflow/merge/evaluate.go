@@ -363,7 +363,7 @@ func (c *change) implied(access *state.Access) (implied []state.ACL) {
 		return nil
 	}
 	acl := c.acl()
-	for _, other := range access.ACLs {
+	for _, other := range state.ACLsCovering(access.ACLs, acl.Principal, acl.Resource) {
 		if config.Implies(acl, other) {
 			implied = append(implied, other)
 		}
@@ -374,9 +374,7 @@ func (c *change) implied(access *state.Access) (implied []state.ACL) {
 // implies reports whether the configuration declares or implies an ACL.
 func (d *declarations) implies(acl state.ACL) bool {
 	covers := func(declared state.ACL) bool { return declared == acl || config.Implies(declared, acl) }
-	return slices.ContainsFunc(d.Principals, func(p config.Principal) bool {
-		return p.Name == acl.Principal && slices.ContainsFunc(p.ACLs, covers)
-	})
+	return slices.ContainsFunc(d.covering(acl), covers)
 }
 
 func (c *change) refuse(conflict string) {
