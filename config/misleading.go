@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config/internal/budget"
 	"ballast/internal/phrase"
+	"ballast/internal/textfile"
 )
 
 // This file finds values that can be evaluated, but not as their author meant them, such as an object that has a key
@@ -96,24 +96,8 @@ func (e *watchedKey) Value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 
 // checkJSONKeys notes a key that an object has twice. checkJSON must have limited the depth.
 func (m *misleading) checkJSONKeys(args []cty.Value) error {
-	text := budget.TextOf(args[0])
-	placeOf := func(end int64) string { return fmt.Sprintf("line %d of the JSON", 1+strings.Count(text[:end], "\n")) }
-	decoder := jsontext.NewDecoder(strings.NewReader(text), jsontext.AllowDuplicateNames(true),
-		jsontext.AllowInvalidUTF8(true))
-	ends := map[int]map[string]int64{} // It has the offsets after the keys of the open object at each depth.
-	for token, err := decoder.ReadToken(); err == nil; token, err = decoder.ReadToken() {
-		depth := decoder.StackDepth()
-		switch parent, tokens := decoder.StackIndex(depth); {
-		case token.Kind() == '{':
-			ends[depth] = map[string]int64{}
-		case parent == '{' && tokens%2 == 1:
-			key := cty.NormalizeString(token.String())
-			if first, twice := ends[depth][key]; twice {
-				m.noteDuplicate(key, placeOf(first), placeOf(decoder.InputOffset()), nil)
-				return nil
-			}
-			ends[depth][key] = decoder.InputOffset()
-		}
+	if twice := textfile.FindRepeatedKey([]byte(budget.TextOf(args[0]))); twice != nil {
+		m.noteDuplicate(twice.Key, twice.First+" of the JSON", twice.Second, nil)
 	}
 	return nil
 }

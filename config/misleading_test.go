@@ -33,7 +33,7 @@ func TestMisleadingTextIsRefusedUnlessItIsReadLeniently(t *testing.T) {
 		"a hex number":       {yaml, "0x1F: 1", `is read as "31"`},
 		"a date":             {yaml, "2024-01-02: 1", `is read as "2024-01-02T00:00:00Z"`},
 		"a tag":              {yaml, "!!int 007: 1", `is read as "7"`},
-		"JSON":               {json, "[{\"a\": {},\n\"b\": [1],\n\"\\u0061\": {}}]", "line 1 of the JSON, and again at line 3"},
+		"JSON":               {json, "[{\"a\": {},\n\"b\": [1],\n\"\\u0061\": {}}]", "JSON, and again at line 3"},
 		"semicolons":         {csv, "user;topic\na;b\n", "semicolons"},
 		"tabs":               {csv, "user\ttopic\na\tb\n", "tabs"},
 		"CR in a data file":  {"try(" + csv + ", [])", "user,topic\ra,b\r", `Line 1 of "data" has a lone carriage return`},
@@ -81,7 +81,13 @@ func TestADuplicateKeyInAVariablesValueIsRefused(t *testing.T) {
 }
 
 func TestADuplicateKeyInASecretIsNotQuoted(t *testing.T) {
-	const cluster = "cluster \"c\" {\nsasl {\nmechanism = \"PLAIN\"\nusername = \"u\"\npassword = jsondecode(env(\"J\")).p\n}\n}"
+	const cluster = `cluster "c" {
+		sasl {
+			mechanism = "PLAIN"
+			username  = "u"
+			password  = jsondecode(env("J")).p
+		}
+	}`
 	env := func(string) (string, bool) { return `{"p": "x", "hunter2": 1, "hunter2": 2}`, true }
 	out := printed(t, Load(write(t, "main.hcl", cluster), Options{Env: env}))
 	assert.Contains(t, out, "Duplicate key")

@@ -21,7 +21,8 @@ import (
 const readsData = `
 principal "p" {
   for_each = merge(
-    yamldecode(file("a.yaml")), jsondecode(file("b.json")), { for row in csvdecode(file("c.csv")) : row.user => row.topic },
+    yamldecode(file("a.yaml")), jsondecode(file("b.json")),
+    { for row in csvdecode(file("c.csv")) : row.user => row.topic },
   )
   name   = "User:${each.key}"
   writes = [each.value]

@@ -237,6 +237,11 @@ func explain(text []byte, err error) error {
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return errors.New("the document is incomplete")
 	}
+	if errors.Is(err, jsontext.ErrDuplicateName) {
+		if twice := textfile.FindRepeatedKey(text); twice != nil {
+			return twice
+		}
+	}
 	line := func(offset int64) int { return 1 + bytes.Count(text[:min(int(offset), len(text))], []byte("\n")) }
 	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		return fmt.Errorf("line %d: %w", line(syntax.ByteOffset), syntax.Err)

@@ -190,7 +190,7 @@ func TestInvalidDocuments(t *testing.T) {
 			want: `log dir "/d" is listed twice`,
 		},
 		{
-			name: "a field twice", old: `"leader":1`, new: `"leader":1,"leader":2`, want: `line 7: duplicate object member name`,
+			name: "a field twice", old: `"leader":1`, new: `"leader":1,"leader":2`, want: `the key "leader" is at line 7, column`,
 		},
 		{name: "a bad time", old: `2026-01-01T00:00:00Z`, new: `yesterday`, want: `line 1: taken_at has an invalid value`},
 		{name: "more after the end", old: `"config":{}}]}`, new: `"config":{}}]} {}`, want: `after top-level value`},

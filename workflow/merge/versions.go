@@ -44,7 +44,7 @@ type Version struct {
 	Commit string
 	Dir    string // Dir is the configuration's path in the repository.
 	Tree   string // Tree is git's tree id of that directory. The caller of NewVersion sets it.
-	// ReadLeniently evaluates the same commit with config.Options.Lenient. It is nil if that would change nothing.
+	// ReadLeniently evaluates the same commit with config.Options.Lenient. It is nil for a version without errors.
 	ReadLeniently func() (*Version, error)
 
 	// folders has git's tree id of each team's folder, which changes whenever a file in it does.

@@ -68,6 +68,21 @@ func TestDocumentsAreReadInEachEncoding(t *testing.T) {
 // ages matches how old a snapshot is.
 var ages = regexp.MustCompile(`(?m)^.*(ago|just now).*$`)
 
+func TestADocumentWithAKeyTwiceIsRefused(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.ballast(exitDone, "", "snapshot", "-out", b.snapshotFile())
+	file := filepath.Join(t.TempDir(), "input")
+	for command, text := range map[string]string{
+		"topics -snapshot":   `{"topics": [],` + read(b.snapshotFile())[1:],
+		"reassignment -pins": `{"partitions": [], "partitions": [{"topic": "a", "partition": 0, "replicas": [1]}]}`,
+	} {
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+		code, _, errOut := ballast(append(strings.Fields(command), file)...)
+		assert.Equal(t, exitError, code, command)
+		assert.Regexp(t, `s" is at line 1, column \d+, and again at line`, unwrapped(errOut), command)
+	}
+}
+
 func TestFmtRefusesALoneCR(t *testing.T) {
 	b := newRepository(t)
 	b.write("main.hcl", "# Topics\rtopic \"a\" {}\r")
