@@ -5,9 +5,11 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
+	"ballast/state/sandbox"
 )
 
 func TestOnlyEvidenceShowsThatNodesNeedACLs(t *testing.T) {
@@ -19,12 +21,13 @@ func TestOnlyEvidenceShowsThatNodesNeedACLs(t *testing.T) {
 		ofBroker2            []entry
 		voter                state.BrokerID
 		brokers, controllers bool
+		openness             state.Openness
 	}{
 		"unset everywhere":      {ofBroker2: []entry{standard, supers}, voter: 1, brokers: true, controllers: true},
 		"a separate controller": {ofBroker2: []entry{standard, supers}, voter: 100, brokers: true, controllers: false},
-		"set on one broker":     {ofBroker2: []entry{standard, supers, open}, voter: 1, controllers: false},
+		"set on one broker":     {ofBroker2: []entry{standard, supers, open}, voter: 1, openness: state.OpennessSet},
 		"set, with its value": {
-			ofBroker2: []entry{standard, supers, {Name: open.Name, Value: new("true")}}, voter: 1, controllers: false,
+			ofBroker2: []entry{standard, supers, {Name: open.Name, Value: new("true")}}, voter: 1, openness: state.OpennessSet,
 		},
 		"a filtered response": {ofBroker2: []entry{standard}, voter: 1, controllers: false},
 		"another authorizer": {
@@ -44,8 +47,18 @@ func TestOnlyEvidenceShowsThatNodesNeedACLs(t *testing.T) {
 			}))
 			got, err := connect(t, box).Access(t.Context())
 			require.NoError(t, err)
+			assert.Equal(t, test.openness, got.Openness)
 			assert.Equal(t, test.brokers, got.BrokersNeedACLs)
 			assert.Equal(t, test.controllers, got.ControllersNeedACLs)
 		})
 	}
+}
+
+func TestUnreadConfigsDoNotPassForAClosedCluster(t *testing.T) {
+	box := start(t, func(s *state.Snapshot) { s.Access = &state.Access{Authorizer: true} })
+	box.InjectFault(sandbox.Fault{Key: kmsg.DescribeConfigs.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
+	got, err := connect(t, box).Access(t.Context())
+	require.NoError(t, err)
+	assert.True(t, got.MayBeOpen(false))
+	assert.False(t, got.MayBeOpen(true), "a hosted cluster can deny that to everybody")
 }

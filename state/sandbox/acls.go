@@ -205,3 +205,11 @@ func fillACLResults(req kmsg.Request, resp kmsg.Response, code int16) {
 		resp.(*kmsg.DeleteACLsResponse).Results = slices.Repeat(result, len(req.Filters))
 	}
 }
+
+// staticAccessConfigs returns the authorizer's configs that the brokers list, with hidden values.
+func staticAccessConfigs(a *state.Access) map[string]string {
+	if a != nil && a.Openness == state.OpennessSet {
+		return map[string]string{state.AllowEveryoneConfig: "true"}
+	}
+	return map[string]string{}
+}

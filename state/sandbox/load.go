@@ -24,7 +24,7 @@ func load(o Options) (*cluster, error) {
 		topics:         map[string]*topic{},
 		topicIDs:       map[[16]byte]*topic{},
 		defaults:       map[string]string{},
-		static:         map[string]string{},
+		static:         staticAccessConfigs(o.Snapshot.Access),
 		now:            o.Clock.Now(),
 		nextAutomation: o.Clock.Now(),
 		ratesStale:     true,
