@@ -60,3 +60,9 @@ func isHostAndPort(address string) bool {
 	number, portErr := strconv.ParseUint(port, 10, 16)
 	return err == nil && host != "" && portErr == nil && number != 0
 }
+
+// IsLoopback reports whether the host of an address HOST:PORT is this machine, without looking up any name.
+func IsLoopback(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
+}

@@ -103,7 +103,7 @@ func TestMergesCreateRotateRevertAndDeleteALogin(t *testing.T) {
 	assert.Contains(t, review, "opens no new connection")
 	assert.Contains(t, review, "Delegation tokens")
 	assert.Contains(t, review, "connections.max.reauth.ms")
-	b.job(exitDone, "without encryption")
+	b.job(exitDone, "")
 	b.checkLogin("app", "-/2")
 
 	b.reviewOf(exitDone, "password_version_lowered", loginOf("app", "1"))
