@@ -29,8 +29,8 @@ func (s *State) addInherited(cursors map[string]Cursor) {
 	}
 }
 
-// HandOver stores the cursors that a successor inherits from j, and a pause that is in effect. It then removes the
-// cursors from j. The caller must hold both locks. After a kill, the same call finishes the work.
+// HandOver stores the cursors that a successor inherits from j, the losses, and a pause that is in effect. It then
+// removes the cursors from j. The caller must hold both locks. After a kill, the same call finishes the work.
 func (j *Journal) HandOver(ctx context.Context, successor *Journal, now time.Time) error {
 	former, err := j.Read(ctx)
 	if err != nil {
@@ -39,6 +39,11 @@ func (j *Journal) HandOver(ctx context.Context, successor *Journal, now time.Tim
 	successor.Inherit(former)
 	for name, c := range successor.state.Cursors() {
 		if err := successor.SaveCursor(ctx, name, c, now); err != nil {
+			return err
+		}
+	}
+	if all := former.Losses.With(successor.state.Losses); len(all) > len(successor.state.Losses) {
+		if err := successor.Append(ctx, Record{At: now.UTC(), Kind: KindLosses, Losses: all}); err != nil {
 			return err
 		}
 	}

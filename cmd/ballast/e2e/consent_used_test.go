@@ -191,10 +191,10 @@ func TestOnlyANewLossNeedsNoTarget(t *testing.T) {
 			b.merge(exitPartWay, "", shorter+policyOf("!change.deletes_records"))
 			b.write("main.hcl", shorter)
 		}},
-		"no repository": {prepare: func(b *branch) {
+		"no repository": {func(b *branch) {
 			b.restoreA()
 			require.NoError(b, os.RemoveAll(filepath.Join(b.root, ".git")))
-		}},
+		}, wasRestored},
 		"a consent for another config": {
 			editing(topicWith("a", `config = { "retention.ms" = "1h", "retention.bytes" = "1GB" }`, withConsent)), isUsed,
 		},

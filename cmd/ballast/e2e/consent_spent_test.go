@@ -1,0 +1,96 @@
+package e2e
+
+import (
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/apply/journal"
+	"ballast/state"
+	"ballast/state/sandbox"
+	"ballast/test/given"
+	"ballast/test/slow"
+)
+
+const wasRestored = "somebody has restored since an earlier run"
+
+// purgeOf returns the block of topic a with a retention and its consent.
+func purgeOf(limit string) string {
+	return topicWith("a", retentionOf(limit), `allow_data_loss = { "retention.ms" = "`+limit+`" }`)
+}
+
+// newSiteWithoutJobs returns a branch with topic a, on which no job runs, and that has no repository.
+func newSiteWithoutJobs(t *testing.T) *branch {
+	t.Parallel()
+	snap := sandbox.Empty(2, 1)
+	snap.Topics = []state.Topic{given.SizedTopic("a", 1e6, given.On(1, 2))}
+	b := startBranch(t, snap)
+	require.NoError(t, os.RemoveAll(b.root+"/.git"))
+	return b
+}
+
+func (b *branch) applyFiles(code int, says, hcl string, flags ...string) {
+	b.Helper()
+	b.write("main.hcl", hcl)
+	b.ballast(code, says, append([]string{"apply", "-auto-approve"}, flags...)...)
+}
+
+func TestAConsentCutsARetentionOnce(t *testing.T) {
+	b := newSiteWithoutJobs(t)
+	const target = "topic.a:retention.ms"
+	b.applyFiles(exitDone, "", purgeOf("1d"))
+	b.setByHand("a", state.RetentionMs, thirtyDays)
+	b.applyFiles(exitError, "-target "+target, purgeOf("1d"))
+	b.applyFiles(exitDone, "", purgeOf("1d"), "-target", target)
+
+	b.applyFiles(exitDone, "", topicWith("a", retentionOf("30d")), "-target", target)
+	b.applyFiles(exitError, wasRestored, purgeOf("1d"))
+	b.applyFiles(exitDone, "Nothing to do", topicWith("a", retentionOf("30d"))) // This accepts the restored value.
+	b.applyFiles(exitDone, "", purgeOf("1d"))
+
+	b.setByHand("a", state.RetentionMs, thirtyDays)
+	b.applyFiles(exitDone, "", purgeOf("2d"))
+}
+
+func TestAConsentDeletesATopicOnce(t *testing.T) {
+	b := newSiteWithoutJobs(t)
+	const absent = `absent_topic "a" { max_bytes = "1GB" }`
+	b.applyFiles(exitDone, "", absent)
+	b.applyFiles(exitDone, "", "")
+	b.applyFiles(exitDone, "", newTopic("a", 1), "-target", "topic.a")
+	b.applyFiles(exitError, wasRestored, absent)
+	b.applyFiles(exitDone, "", newTopic("a", 1))
+	b.applyFiles(exitDone, "", absent)
+	assert.Nil(t, b.box.Snapshot().Topic("a"))
+}
+
+func TestTheLossOfAKilledRunIsRemembered(t *testing.T) {
+	b := newSiteWithoutJobs(t)
+	b.applyFiles(exitDone, "", purgeOf("1d"))
+	b.editJournal(func(j *journal.Journal, s *journal.State) error { // The run now ends before Kafka's answer.
+		write := &journal.Write{Op: "set_config", Items: []journal.Item{{Address: "topic.a", Step: 1}}}
+		require.NoError(t, j.Append(t.Context(), journal.Record{Kind: journal.KindLosses}))
+		return j.Append(t.Context(), journal.Record{Kind: journal.KindWrite, Write: write})
+	})
+	b.box.ForgetRequests()
+	b.applyFiles(exitDone, "", purgeOf("1d"))
+	assert.Zero(t, b.box.Loads()[kmsg.IncrementalAlterConfigs.Int16()])
+	b.setByHand("a", state.RetentionMs, thirtyDays)
+	b.applyFiles(exitError, wasRestored, purgeOf("1d"))
+}
+
+func TestAJobWithAnOlderSinceRepeatsNoLoss(t *testing.T) {
+	slow.Test(t, "runs many jobs")
+	b := newBranch(t, topicA)
+	b.merge(exitDone, "", topicWith("a", retentionOf("30d")))
+	b.merge(exitDone, "", purgeOf("1d"))
+	b.setByHand("a", state.RetentionMs, thirtyDays)
+	b.job(exitPartWay, "conflict", "-since", "HEAD~1")
+	b.checkConfig("a", state.RetentionMs, thirtyDays)
+
+	b.merge(exitDone, "", topicWith("a", retentionOf("30d")))
+	b.merge(exitDone, "", purgeOf("1d"))
+}
