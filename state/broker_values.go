@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"ballast/internal/lists"
 )
@@ -131,4 +132,21 @@ func (s *Snapshot) Fallback(b *Broker, key string) (value string, known bool) {
 	}
 	v, known := b.Fallbacks[key]
 	return v.Value, known
+}
+
+// These broker configs can undo ballast's work. Only the brokers' files set them.
+const (
+	AutoCreateConfig         = "auto.create.topics.enable"
+	DefaultFactorConfig      = "default.replication.factor"
+	ControlledShutdownConfig = "controlled.shutdown.enable"
+)
+
+// BrokersWith returns the brokers that show a value for a config.
+func (s *Snapshot) BrokersWith(key, value string) (ids []BrokerID) {
+	for i := range s.Brokers {
+		if strings.EqualFold(s.Brokers[i].Config[key].Value, value) {
+			ids = append(ids, s.Brokers[i].ID)
+		}
+	}
+	return ids
 }

@@ -47,6 +47,11 @@ var (
 		state.SkipTieredConfig:    {kind: state.TypeBoolean, noDefault: true},
 		"num.partitions":          {kind: state.TypeInt, defaultValue: "1", readOnly: true},
 
+		state.ProtocolConfig:           {kind: state.TypeString, noDefault: true, readOnly: true},
+		state.AutoCreateConfig:         {kind: state.TypeBoolean, noDefault: true, readOnly: true},
+		state.DefaultFactorConfig:      {kind: state.TypeInt, noDefault: true, readOnly: true},
+		state.ControlledShutdownConfig: {kind: state.TypeBoolean, noDefault: true, readOnly: true},
+
 		"background.threads":                {kind: state.TypeInt, defaultValue: "10"},
 		"log.cleaner.threads":               {kind: state.TypeInt, defaultValue: "1"},
 		"num.io.threads":                    {kind: state.TypeInt, defaultValue: "8"},

@@ -178,6 +178,9 @@ func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) f
 			if changesDefaults {
 				approved.AllowDataLoss = run.plan.allowsInheritedLoss(name)
 			}
+			if putsBack := writes[0].value != "" && run.isPartOfDeletion(writes[0]); putsBack {
+				approved.AllowDataLoss = true
+			}
 			c.verify(v, Consent, checkConsent(was.topic, now.topic, approved))
 			if !was.equal(now) {
 				c.progress = v.Now()

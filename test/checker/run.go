@@ -41,6 +41,8 @@ type Run struct {
 	lastWrite *write
 	// canceled has the partitions whose moves the run has cancelled.
 	canceled map[state.TopicPartition]bool
+	// resetLimits has the values that the run has removed from topics before their deletion.
+	resetLimits map[setting]string
 	// disturbed has the topics that a fault or another client has changed during the run.
 	disturbed map[string]bool
 	// livenessChanged means that a broker stopped or started during the run, or just before it.
@@ -58,11 +60,12 @@ const Killed = -1
 // Begin starts evaluating the writes of ballast's client. Call End when the run is over.
 func (c *Checker) Begin(o RunOptions) *Run {
 	r := &Run{
-		checker:   c,
-		options:   o,
-		plan:      &plan{},
-		canceled:  map[state.TopicPartition]bool{},
-		disturbed: map[string]bool{},
+		checker:     c,
+		options:     o,
+		plan:        &plan{},
+		canceled:    map[state.TopicPartition]bool{},
+		resetLimits: map[setting]string{},
+		disturbed:   map[string]bool{},
 	}
 	c.Sandbox.Inspect(func(v sandbox.View) {
 		c.runs = append(c.runs, r)

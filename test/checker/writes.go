@@ -30,7 +30,7 @@ func (r *Run) checkShown(v sandbox.View, w write) error {
 	if err := r.checkPause(v, w); err != nil {
 		return err
 	}
-	if r.isDemotion(v, w) || r.isRetarget(v, w) || r.isCordonLift(w) {
+	if r.isPartOfDeletion(w) || r.isDemotion(v, w) || r.isRetarget(v, w) || r.isCordonLift(w) {
 		return nil
 	}
 	if now, _ := v.Replication(w.TopicPartition); w.kind == reassign && now.InFlight {
@@ -46,6 +46,19 @@ func (r *Run) checkShown(v sandbox.View, w write) error {
 		return fmt.Errorf("%s is not in the plan", w)
 	}
 	return nil
+}
+
+// isPartOfDeletion reports whether a write resets a limit of a topic that the plan deletes, or puts that value back.
+func (r *Run) isPartOfDeletion(w write) bool {
+	isLimit := slices.Contains(slices.Concat(protections["delete"], protections["compact"]), w.setting.key)
+	isLimit = isLimit || w.setting.key == "cleanup.policy"
+	if w.kind != setConfig || !isLimit || r.plan.change(w.Topic).Action != "delete" {
+		return false
+	}
+	if w.value == "" && w.previous != "" {
+		r.resetLimits[w.setting] = w.previous
+	}
+	return w.value == "" || w.value == r.resetLimits[w.setting]
 }
 
 // isDemotion reports whether a write belongs to a demote step. Such a step can submit one of ballast's own moves again,

@@ -158,6 +158,9 @@ func (c *change) evaluateTopic(head *declarations, live *state.Snapshot) {
 		c.evaluateFactor(t, head.Topic(name))
 	default: // Placement rules have no live value to compare with.
 		c.verdict = writes
+		for _, p := range t.Partitions[min(len(c.Closed), len(t.Partitions)):] { // See placementsOfNewPartitions.
+			c.partitions = append(c.partitions, p.ID)
+		}
 	}
 }
 

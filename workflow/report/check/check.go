@@ -96,6 +96,7 @@ func (c checker) evaluate(d *config.Desired, o Options, unread []state.Unread) (
 	warnings = slices.Concat(
 		c.unfinishedDrains(d),
 		c.emptyBrokers(d),
+		c.abruptShutdowns(d),
 		deadWarnings,
 		quorumWarnings,
 		partitionWarnings,
@@ -520,6 +521,13 @@ func (c checker) featuresNotOffered() (skipped []string) {
 func (c checker) mayHideQuorum() bool {
 	lacksOtherFeatures := len(c.featuresNotOffered()) > 0
 	return c.Snapshot.Lacks(state.DescribeQuorumAPI) && (c.hosted || lacksOtherFeatures)
+}
+
+// abruptShutdowns warns of the stopping brokers that do not hand over their leaders.
+func (c checker) abruptShutdowns(d *config.Desired) []Finding {
+	return lists.Map(findings.AbruptShutdowns(d, c.Snapshot, c.stopping), func(f findings.Finding) Finding {
+		return Finding{Code: AbruptShutdown, Summary: f.Summary, Detail: f.Detail}
+	})
 }
 
 // notOffered returns one warning that lists what was not checked because the cluster does not offer it.
