@@ -116,3 +116,11 @@ func (t *Topic) FirstLeaderless() int {
 func (t *Topic) HasDifferentID(other *Topic) bool {
 	return t.ID != "" && other.ID != "" && t.ID != other.ID
 }
+
+// IsCopying reports whether a move is adding a replica that is not in sync yet.
+func (p Partition) IsCopying() bool { return CountWithout(p.Adding, p.ISR) > 0 }
+
+// HasFailedLogDir reports whether the broker runs, and is known to have a log dir that has failed.
+func (b *Broker) HasFailedLogDir() bool {
+	return slices.ContainsFunc(b.LogDirs, func(dir LogDir) bool { return dir.Offline })
+}
