@@ -37,7 +37,7 @@ type logDir struct {
 	offline  bool
 	// deleted has the files of deleted topics that still count as used, oldest first.
 	deleted []deletedFiles
-	// startsAt has the first offset of each replica that has skipped tiered records. See tiered.go.
+	// startsAt has the first offset of each replica that has skipped tiered records, or has dropped older ones.
 	startsAt map[*partition]int64
 }
 
@@ -177,10 +177,9 @@ func (c *cluster) failDir(d *logDir) {
 		}
 	}
 	c.eachPartitionOn(b.id, func(p *partition) {
-		if b.dir(p) == d {
+		if b.dir(p) == d && !c.isUnknownToController(p, b.id) {
 			c.leaveISR(p, b.id)
-			c.ensureLeader(p)
-			c.completeMove(p)
+			c.failOver(p)
 		}
 	})
 }

@@ -174,7 +174,7 @@ func (c *cluster) ensureLeader(p *partition) {
 			break
 		}
 	}
-	if leader < 0 && len(p.isr) == 0 {
+	if leader < 0 && len(p.isr) == 0 && !p.isOrphaned {
 		for _, id := range p.replicas {
 			if slices.Contains(p.eligibleLeaders(), id) && c.usable(p, id) {
 				leader = id
@@ -227,6 +227,9 @@ func (c *cluster) setLeader(p *partition, id int32) {
 		p.leader = id
 		p.epoch++
 		c.ratesStale = true
+		if id >= 0 && c.trimmedStart(p, id) > 0 { // Followers adopt the first offset of their leader.
+			c.deleteLocalBefore(p, c.trimmedStart(p, id))
+		}
 	}
 }
 
@@ -241,8 +244,7 @@ func (c *cluster) fence(b *broker) {
 	c.ratesStale = true
 	c.eachPartitionOn(b.id, func(p *partition) {
 		c.leaveISR(p, b.id)
-		c.ensureLeader(p)
-		c.completeMove(p)
+		c.failOver(p)
 	})
 	if c.controller == b.id {
 		c.pickController()
@@ -257,8 +259,7 @@ func (c *cluster) unfence(b *broker) {
 	c.ratesStale = true
 	c.eachPartitionOn(b.id, func(p *partition) {
 		if p.leader < 0 {
-			c.ensureLeader(p)
-			c.completeMove(p)
+			c.failOver(p)
 		}
 	})
 	c.pickController()
@@ -385,7 +386,7 @@ func (c *cluster) electUnclean(p *partition) error {
 		return refuse(kerr.ElectionNotNeeded, "Leader election not needed for topic partition.")
 	}
 	for _, id := range p.replicas {
-		if c.usable(p, id) {
+		if c.usable(p, id) && !p.isOrphaned {
 			c.electOutsideISR(p, id)
 			c.setLeader(p, id)
 			c.completeMove(p)

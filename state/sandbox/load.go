@@ -284,6 +284,9 @@ func (c *cluster) loadPartition(t *topic, fromTopic *state.Topic, from *state.Pa
 	for _, id := range from.Replicas {
 		c.loadLog(p, from, id)
 	}
+	for _, id := range intersect(state.Int32s(from.Short), p.replicas) {
+		c.trimReplica(p, id)
+	}
 	if from.WriteRate.BytesPerSecond > 0 {
 		// The partition keeps a steady size: retention deletes as much as producers write.
 		p.startTurnover(from, c.now)

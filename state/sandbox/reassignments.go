@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/internal/lists"
-	"ballast/state"
 )
 
 // This file starts, lists, cancels and completes reassignments, following Kafka's controller.
@@ -120,6 +119,7 @@ func (c *cluster) reassign(p *partition, target []int32) error {
 	if target == nil {
 		replicas, isr, err := c.reverted(p)
 		if err == nil {
+			p.isOrphaned = p.isOrphaned || (len(isr) == 0 && len(p.isr) > 0)
 			c.setAssignment(p, replicas, isr)
 		}
 		return err
@@ -127,8 +127,12 @@ func (c *cluster) reassign(p *partition, target []int32) error {
 	if err := c.checkAssignment(target, anyRF); err != nil {
 		return err
 	}
+	if c.ZooKeeper && p.inFlight() {
+		c.dropCopiesAtOnce(p, without(p.adding, target))
+	}
 	removing := without(p.replicas, target)
 	adding := without(target, p.replicas)
+	p.movedTo = append(without(p.movedTo, adding), adding...)
 	slices.Sort(removing)
 	slices.Sort(adding)
 	c.moved = append(c.moved, p)
@@ -165,7 +169,7 @@ func (c *cluster) completeMove(p *partition) {
 func (c *cluster) replicasToAwait(p *partition, target []int32) []int32 {
 	// During a move, p.replicas has both the old and the added replicas, such as [1 3 2] for [1 2] -> [1 3].
 	factorBefore := len(p.replicas) - len(p.adding)
-	if c.Before43 || len(target) < factorBefore {
+	if c.Before43 || c.ZooKeeper || len(target) < factorBefore {
 		return target
 	}
 	return p.adding
@@ -204,8 +208,8 @@ func (c *cluster) reverted(p *partition) (replicas, isr []int32, err error) {
 	}
 	replicas = without(p.replicas, p.adding)
 	isr = without(p.isr, p.adding)
-	if len(isr) == 0 {
-		if unclean, _ := c.topicValue(p.topic, state.UncleanElection, nil); unclean != "true" {
+	if len(isr) == 0 && !c.ZooKeeper {
+		if !c.allowsUncleanElections(p.topic) {
 			return nil, nil, refuse(kerr.InvalidReplicaAssignment,
 				"Unable to revert partition assignment for %s:%d because it would require an unclean leader election.",
 				p.topic.name, p.id)

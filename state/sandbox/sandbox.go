@@ -66,6 +66,14 @@ type Options struct {
 	// Before43 ends a move as Kafka 4.0 to 4.2 do: only once all replicas of the target are in
 	// sync, including those that the move does not add. The brokers then list cordoned.log.dirs only if it is set.
 	Before43 bool
+	// ZooKeeper makes the controller treat moves as with ZooKeeper. They end as with Before43. It accepts each cancel,
+	// and deletes at once the copies that a new target drops. A change of a config can elect uncleanly at once.
+	ZooKeeper bool
+	// UncleanController allows unclean elections in the controller's own file, which no broker shows.
+	UncleanController bool
+	// LateLogDirs keeps the controller from learning the log dirs of moved replicas. If such a log dir fails, the metadata
+	// does not list its followers as offline, and they stay in the ISR.
+	LateLogDirs bool
 
 	// Behaviors make the cluster differ from Apache Kafka. The cluster also lacks the requests and configs that
 	// Snapshot.NotOffered lists.

@@ -139,6 +139,9 @@ func (c *cluster) addReplicaStates(p *partition, to *state.Partition) {
 			continue
 		}
 		id := state.BrokerID(b.id)
+		if c.trimmedStart(p, b.id) > 0 {
+			to.Short = append(to.Short, id)
+		}
 		to.AddReplica(state.ReplicaSize{Broker: id, Dir: d.path, Bytes: p.bytesAt(b.id)}, len(b.dirs))
 		if f := b.future(p); f != nil {
 			to.AddReplica(state.ReplicaSize{Broker: id, Dir: f.to.path, Bytes: int64(f.bytes), Future: true}, len(b.dirs))

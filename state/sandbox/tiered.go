@@ -59,13 +59,17 @@ func (c *cluster) reserveSkipped(f *follower) {
 		return
 	}
 	d := c.byID[f.broker].dir(f.p)
+	f.p.applyTurnover(c.now) // firstUntiered needs the current offsets.
+	d.setStart(f.p, f.p.firstUntiered())
+	d.used += f.skipped
+	f.skipped = 0
+}
+
+func (d *logDir) setStart(p *partition, offset int64) {
 	if d.startsAt == nil {
 		d.startsAt = map[*partition]int64{}
 	}
-	f.p.applyTurnover(c.now) // firstUntiered needs the current offsets.
-	d.startsAt[f.p] = f.p.firstUntiered()
-	d.used += f.skipped
-	f.skipped = 0
+	d.startsAt[p] = offset
 }
 
 // missingBytes returns by how much the dir's replica of p is smaller than a full replica. These are the bytes that the
