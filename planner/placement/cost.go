@@ -109,7 +109,7 @@ func (p *partition) moveCost(b int16) cost {
 // sync weighs most, then being the live leader, and then being the preferred leader. The partition is rated as it
 // will be once all restarting brokers are back.
 func (p *partition) disruption(b int16) (n int64) {
-	if p.isInSyncOnceBack(b) {
+	if p.isCompleteOnceBack(b) {
 		n += 4
 	}
 	if b == p.leaderOnceBack() {

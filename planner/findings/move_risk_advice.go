@@ -1,0 +1,169 @@
+package findings
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// riskAdvice writes the lines that end the risks of some moves, and those that accept them.
+type riskAdvice struct {
+	config *config.Desired
+	live   *state.Snapshot
+	plan   *plans.Plan
+}
+
+func (a riskAdvice) lacksConsent(r riskyPartition) bool { return !r.HasConsent(a.config, r.Topic) }
+
+// explain says what ending the risks costs, and what to do about those that no line ends.
+func (a riskAdvice) explain(list RiskyPartitions) string {
+	has := func(cause plans.RiskCause) bool { return len(list.withCause(cause)) > 0 }
+	isPolicy := func(r riskyPartition) bool { return r.Config == state.CleanupPolicy }
+	return joinSentences(
+		sentenceIf(has(plans.UncleanElections),
+			"Without unclean elections, an offline partition waits until a replica in sync returns."),
+		sentenceIf(slices.ContainsFunc(list, riskyPartition.IsLimit), "With a higher limit, disks grow."),
+		sentenceIf(slices.ContainsFunc(list, isPolicy), "Give each topic its own cleanup.policy to end that risk."),
+		sentenceIf(has(plans.UnknownDefaults), "Plan again once that broker responds."),
+		sentenceIf(has(plans.ShortReplica), "`ballast status` says how to refill such a replica."))
+}
+
+// toEnd returns the remedies that end the risks. A default ends all that are neither a topic's nor a broker's own value.
+func (a riskAdvice) toEnd(list RiskyPartitions) (remedies []diag.Remedy) {
+	list = lists.Filter(list, func(r riskyPartition) bool { return r.IsLimit() || r.Cause == plans.UncleanElections })
+	defaults, targets := map[string]string{}, []string{}
+	for _, group := range lists.GroupBy(list, func(r riskyPartition) string { return r.Config }) {
+		if !slices.ContainsFunc(group, func(r riskyPartition) bool { return !r.IsOverride }) {
+			continue
+		}
+		key, safe := group[0].Config, a.safeValue(group[0].MoveRisk)
+		own := lists.Filter(a.live.Brokers, func(b state.Broker) bool {
+			v := b.TopicDefault(key)
+			return v.Source == state.SourceBroker && !topicconfig.SameValue(key, v.Value, safe)
+		})
+		for _, b := range own {
+			remedies = append(remedies, diag.Remedy{Purpose: "To change a broker's own value", Command: phrase.KafkaTool(
+				"kafka-configs", "--alter", "--entity-type", "brokers", "--entity-name", fmt.Sprint(b.ID),
+				"--add-config", plans.DefaultKey(key).Item+"="+safe)})
+		}
+		defaults[key], targets = safe, append(targets, plans.DefaultKey(key).Target())
+	}
+	if len(defaults) > 0 {
+		remedies = append(remedies, a.toSetDefaults(defaults, targets))
+	}
+	return append(remedies, a.toTurnOffOverrides(lists.Filter(list, func(r riskyPartition) bool { return r.IsOverride }))...)
+}
+
+// safeValue returns a default that ends a risk, and deletes no record on any broker. If one is down, its limit is
+// unknown, so only no limit at all is sure to keep its records.
+func (a riskAdvice) safeValue(r plans.MoveRisk) string {
+	if !r.IsLimit() {
+		return r.Safe
+	}
+	noLimit := "-1"
+	if !state.IsRetentionKey(r.Config) || topicconfig.CheckValue(r.Config, noLimit) != nil {
+		noLimit = fmt.Sprint(math.MaxInt64)
+	}
+	return cmp.Or(state.NewInheritance(a.live).HighestLimit(r.Config), noLimit)
+}
+
+// toSetDefaults returns the remedy that gives all brokers the defaults of some topic configs.
+func (a riskAdvice) toSetDefaults(defaults map[string]string, targets []string) diag.Remedy {
+	if _, isAtRisk := a.live.RetentionAtRisk(); isAtRisk && defaults[state.RetentionMs] == "" {
+		agreed, _ := state.NewInheritance(a.live).Inherited(state.RetentionMs)
+		defaults[state.RetentionMs] = cmp.Or(agreed.Value, a.safeValue(plans.MoveRisk{Config: state.RetentionMs}))
+		targets = append(targets, plans.DefaultKey(state.RetentionMs).Target())
+	}
+	declared, missing := cmp.Or(a.config.ValueBlock(defaultsEntity), &config.ValueBlock{}).Values, map[string]string{}
+	for key, value := range defaults {
+		name := plans.DefaultKey(key).Item
+		keepsMore := key != state.UncleanElection && plans.ParseLimit(declared[name]) > plans.ParseLimit(value)
+		if declared[name] == "" || (!topicconfig.SameValue(key, declared[name], value) && !keepsMore) {
+			missing[name] = hclValue(key, value)
+		}
+	}
+	if len(missing) == 0 {
+		apply := phrase.ApplyCommand.With(phrase.TargetFlags(targets)...)
+		return diag.Remedy{Purpose: "To end the risk, apply the declared default first", Command: apply}
+	}
+	r := declaringDefaults(diag.Remedy{Purpose: "To end the risk"}, a.config, a.live, missing)
+	return a.withRepeatedRun(r, targets...)
+}
+
+// toTurnOffOverrides returns the remedies for the topics that allow unclean elections themselves.
+func (a riskAdvice) toTurnOffOverrides(list RiskyPartitions) (remedies []diag.Remedy) {
+	entry := hclEntries(map[string]string{state.UncleanElection: "false"})
+	hasBlock := func(topic string) bool { return a.config.Topic(topic) != nil }
+	for _, topics := range lists.GroupBy(list.topics(), hasBlock) {
+		r := diag.Remedy{Purpose: "To end the risk of a topic's own value"}
+		if hasBlock(topics[0]) {
+			r.In, r.Declare = "the config of "+phrase.NounAndList("topic", "%q", topics), entry
+		} else {
+			newBlock := func(topic string) string { return newTopicBlock(topic, "config = { "+entry+" }") }
+			r.Declare = strings.Join(lists.Map(topics, newBlock), "\n")
+		}
+		targetOf := func(topic string) string { return plans.ConfigKey(topic, state.UncleanElection).Target() }
+		remedies = append(remedies, a.withRepeatedRun(r, lists.Map(topics, targetOf)...))
+	}
+	return remedies
+}
+
+// toAccept returns the remedies that consent to the risks. For a limit, they name the lowest value.
+func (a riskAdvice) toAccept(list RiskyPartitions) (remedies []diag.Remedy) {
+	needsOwnLine := func(r riskyPartition) bool { return r.IsOverride && a.config.Topic(r.Topic) != nil }
+	values := map[string]*string{}
+	for _, r := range list {
+		name := plans.DefaultKey(r.Config).Item
+		isLower := values[name] == nil || (r.IsLimit() && plans.ParseLimit(r.Value) < plans.ParseLimit(*values[name]))
+		if r.Config != "" && !needsOwnLine(r) && isLower {
+			values[name] = &r.Value
+		}
+	}
+	if len(values) > 0 {
+		r := consentingInDefaults(diag.Remedy{Purpose: "To accept it"}, a.config, a.live, config.Consent{Values: values})
+		remedies = append(remedies, r)
+	}
+	lineOf := func(topic string) string {
+		unclean := config.Consent{Values: map[string]*string{state.UncleanElection: new("true")}}
+		return withConsent(a.config.Topic(topic).AllowDataLoss, unclean).Line()
+	}
+	for _, topics := range lists.GroupBy(RiskyPartitions(lists.Filter(list, needsOwnLine)).topics(), lineOf) {
+		in := phrase.NounAndList("topic", "%q", topics)
+		remedies = append(remedies, diag.Remedy{Purpose: "To accept it for a topic", In: in, Declare: lineOf(topics[0])})
+	}
+	return remedies
+}
+
+// withRepeatedRun gives a remedy the command of a plan with -target, because that plan would leave the new line out.
+func (a riskAdvice) withRepeatedRun(r diag.Remedy, moreTargets ...string) diag.Remedy {
+	if len(a.plan.Targets) > 0 && !a.plan.Scope.IsMerge {
+		r.Command = phrase.ApplyCommand.With(phrase.TargetFlags(lists.SortedUnique(slices.Concat(a.plan.Targets, moreTargets)))...)
+		r.Repairs = slices.ContainsFunc(a.config.Brokers, func(b config.Broker) bool {
+			return b.HasDeadPart() && a.plan.Scope.Has(plans.BrokerAddress(b.ID))
+		})
+	}
+	return r
+}
+
+// newTopicBlock returns a block for an undeclared topic, which resets none of the topic's configs.
+func newTopicBlock(topic, lines string) string {
+	return fmt.Sprintf("topic %q {\n  ignore_config = [\"*\"]\n  %s\n}", topic, strings.ReplaceAll(lines, "\n", "\n  "))
+}
+
+func hclValue(topicKey, value string) string {
+	if topicKey == state.UncleanElection {
+		return value
+	}
+	return strconv.Quote(topicconfig.WithUnit(topicKey, value))
+}

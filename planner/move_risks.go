@@ -1,0 +1,286 @@
+package planner
+
+import (
+	"slices"
+
+	"ballast/internal/lists"
+	"ballast/planner/findings"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// A copy or an election that can delete records needs consent: see plans.MoveRisk. Placement avoids such a broker if it
+// can. Otherwise the partition waits.
+
+// topicRisks has the configs that decide whether the moves of an existing topic can delete records.
+type topicRisks struct {
+	// now has the live configs, and during those while the plan's moves run.
+	now, during plans.ReplicaConfigs
+	// turnsOnUncleanLate is true if the topic allows unclean elections only after its moves.
+	turnsOnUncleanLate bool
+	hasConsent         func(plans.MoveRisk) bool
+}
+
+// assessRisks sets the risks of the topics and the brokers.
+func assessRisks(c *clusterModel, topics []*topicModel) {
+	defaults := defaultsDuringMoves(c)
+	now := c.brokerDefaults()
+	during := plans.NewBrokerDefaults(withValues(&state.Snapshot{Brokers: c.snapshot.Brokers, Unread: c.snapshot.Unread},
+		[]plans.ValueChange{defaults}))
+	byPartition := map[*state.Partition]*topicRisks{}
+	for _, t := range lists.Filter(topics, func(t *topicModel) bool { return t.live != nil }) {
+		t.risks = &topicRisks{
+			now:        plans.ReplicaConfigs{BrokerDefaults: now, Topic: t.live.Config},
+			during:     plans.ReplicaConfigs{BrokerDefaults: during},
+			hasConsent: func(r plans.MoveRisk) bool { return r.HasConsent(c.fullConfig, t.name) },
+		}
+		t.risks.during.Topic, t.risks.turnsOnUncleanLate = configsDuringMoves(c, t, &defaults)
+		for i := range t.live.Partitions {
+			if p := &t.live.Partitions[i]; now.Differ() || during.Differ() || len(p.Short) > 0 {
+				byPartition[p] = t.risks
+			}
+		}
+	}
+	for i := range c.brokers {
+		c.brokers[i].risks = byPartition
+	}
+}
+
+// defaultsDuringMoves returns the plan's changes of the defaults that can be in effect while it moves partitions. A step
+// that also sets the min ISR can follow the moves, so no move counts on it.
+func defaultsDuringMoves(c *clusterModel) (during plans.ValueChange) {
+	during.Entity = state.Entity{Block: state.BrokerDefaults.Block}
+	planned := UnappliedDefaults(c.fullConfig, c.snapshot, c.scope)
+	for _, key := range append([]string{state.UncleanElection}, plans.InheritedLimits...) {
+		switch edit := planned.InheritedAs(key); {
+		case edit == nil:
+		case key == state.UncleanElection && plans.MayTurnOnUncleanElections(edit.Before, edit.After):
+			if len(copiesAgainstUncleanDefault(c)) == 0 {
+				turnOn := plans.StepConfig{Name: edit.Name, After: new("true")}
+				during.Values = append(during.Values, plans.ValueEdit{StepConfig: turnOn})
+			}
+		case planned.InheritedAs(state.MinISRConfig) == nil:
+			during.Values = append(during.Values, *edit)
+		}
+	}
+	return during
+}
+
+// configsDuringMoves returns the configs of an existing topic while its partitions move.
+func configsDuringMoves(
+	c *clusterModel, t *topicModel, defaults *plans.ValueChange,
+) (configs map[string]state.ConfigValue, turnsOnUncleanLate bool) {
+	var changes []plans.ConfigChange
+	if t.planned() {
+		changes = c.configs.changes(t)
+	}
+	earlier := lists.Filter(changes, func(k plans.ConfigChange) bool {
+		if k.Name == state.UncleanElection {
+			k.SetLoss(plans.NewConfigTransition(t.live, changes, c.configs.inheritance).Loss(k.Name))
+		}
+		return !k.TurnsOnUncleanElectionsLate()
+	})
+	during := state.Topic{Config: c.configs.afterChanges(t, earlier)}
+	if len(defaults.Values) > 0 {
+		during = withDefaults(during, defaults)
+	}
+	return during.Config, len(earlier) < len(changes)
+}
+
+// copiesAgainstUncleanDefault returns the running copies that a default for unclean elections would reach, and that
+// have no consent to it.
+func copiesAgainstUncleanDefault(c *clusterModel) (copying []state.TopicPartition) {
+	for tp, p := range c.snapshot.Partitions {
+		if p.IsCopying() && !ignoresDefault(*c.snapshot.Topic(tp.Topic), state.UncleanElection) &&
+			!plans.UncleanRisk.HasConsent(c.fullConfig, tp.Topic) {
+			copying = append(copying, tp)
+		}
+	}
+	return copying
+}
+
+// leaveOutUncleanDefault keeps a plan from turning unclean elections on during a copy that is already running.
+func leaveOutUncleanDefault(c *clusterModel, p *plans.Plan) {
+	edit := p.DefaultsChange().InheritedAs(state.UncleanElection)
+	if edit == nil || !plans.MayTurnOnUncleanElections(edit.Before, edit.After) {
+		return
+	}
+	if copying := copiesAgainstUncleanDefault(c); len(copying) > 0 {
+		key := removeDefaults(p, func(key string) bool { return key == state.UncleanElection })[0]
+		reason := "it waits until the copies of " + plans.DescribePartitions(copying) + " have ended, " +
+			"because Kafka could elect an unfinished one"
+		p.Unmet = append(p.Unmet, plans.Unmet{Key: key, State: plans.Waiting, Reason: reason})
+	}
+}
+
+// withoutConsent returns the risks that the files do not allow.
+func (r *topicRisks) withoutConsent(risks []plans.MoveRisk) []plans.MoveRisk {
+	return slices.DeleteFunc(risks, r.hasConsent)
+}
+
+// barringRisks returns the risks that keep the broker from getting a replica of a partition, or its lead.
+func (b *brokerModel) barringRisks(p *state.Partition) []plans.MoveRisk {
+	if r := b.risks[p]; r != nil {
+		return r.withoutConsent(r.during.RisksOfBroker(p, b.ID))
+	}
+	return nil
+}
+
+func (b *brokerModel) isBarredFrom(p *state.Partition) bool { return len(b.barringRisks(p)) > 0 }
+
+// isRiskyNow reports whether the broker can delete records of a partition with today's configs, even with consent.
+func (b *brokerModel) isRiskyNow(p *state.Partition) bool {
+	return b.risks[p] != nil && len(b.risks[p].now.RisksOfBroker(p, b.ID)) > 0
+}
+
+// mayLeadAtOnce reports whether the broker can take the lead before the plan has changed any config.
+func (b *brokerModel) mayLeadAtOnce(p *state.Partition) bool {
+	awaitsConfigs := b.isRiskyNow(p) && len(b.risks[p].during.RisksOfBroker(p, b.ID)) == 0
+	return !awaitsConfigs && !b.isBarredFrom(p)
+}
+
+// risksOfList returns the risks of giving a partition a new list: those of its copies, and those of its leader.
+func risksOfList(
+	topo *topology, configs plans.ReplicaConfigs, p *state.Partition, list []state.BrokerID,
+) (risks []plans.MoveRisk) {
+	for _, id := range state.Without(list, p.Replicas) {
+		risks = append(risks, configs.RisksOfCopy(p, id)...)
+	}
+	for _, id := range state.Union([]state.BrokerID{topo.firstAlive(list)}, leaderWith(topo, p, list)) {
+		if slices.Contains(p.Replicas, id) {
+			risks = append(risks, configs.RisksOfBroker(p, id)...)
+		}
+	}
+	return risks
+}
+
+// awaitConsent postpones each partition whose new list can delete records without consent.
+func awaitConsent(c *clusterModel, t *topicModel) {
+	t.awaitsConsent, t.holdsBalance = map[int32][]plans.MoveRisk{}, false
+	for i := range t.livePartitions() {
+		p := &t.live.Partitions[i]
+		if slices.Equal(t.after[i], p.Target()) {
+			continue
+		}
+		if risks := t.risks.withoutConsent(risksOfList(c.topology, t.risks.during, p, t.after[i])); len(risks) > 0 {
+			_, isBalanced := t.balanced[p.ID]
+			t.awaitsConsent[p.ID], t.holdsBalance = risks, t.holdsBalance || isBalanced
+			postpone(c.topology, t, p.ID)
+		}
+	}
+}
+
+// risksOfHeldLead returns the risks for which a partition does not get the leader that a declaration asks for.
+func risksOfHeldLead(c *clusterModel, t *topicModel, p *state.Partition) []plans.MoveRisk {
+	after := t.after[p.ID]
+	if !t.changeable() || c.broker(after[0]).risks[p] == nil {
+		return nil
+	}
+	leader := c.broker(p.Leader)
+	if !slices.Equal(after, p.Target()) || needsElection(c.topology, t, p) {
+		leader = c.broker(leaderWith(c.topology, p, after))
+	}
+	followsPin := t.isPinned(p.ID) && t.choosesBrokers(p.ID)
+	hasRule := t.planned() && (followsPin || (t.choosesLeaders() && !t.isPinned(p.ID)))
+	for _, id := range after {
+		b := c.broker(id)
+		isWanted := leader.demoted || (b.promoted && c.scope.IsMerge) || (hasRule && id == declaredLeader(c.topology, t, int(p.ID)))
+		if isWanted && b.isAllowedToLead() && b.isBarredFrom(p) {
+			return b.barringRisks(p)
+		}
+	}
+	return nil
+}
+
+// whyConsentIsAwaited returns the cause for the first of some risks. It does not exist if there are none.
+func whyConsentIsAwaited(risks []plans.MoveRisk) unmetCause {
+	if len(risks) == 0 {
+		return unmetCause{}
+	}
+	return unmetCause{plans.Blocked, risks[0].String()}
+}
+
+// recordRisks tells apply which risks have consent, and which moves need the plan's configs. It returns the risks that
+// the user must hear of.
+func recordRisks(c *clusterModel, topics []*topicModel, plan *plans.Plan) (facts findings.MoveRisks) {
+	accepted := plans.AcceptedRisks{}
+	for _, t := range lists.Filter(topics, func(t *topicModel) bool { return t.live != nil && !t.isDeleted() }) {
+		for i := range t.live.Partitions {
+			p := &t.live.Partitions[i]
+			tp := state.TopicPartition{Topic: t.name, Partition: p.ID}
+			planned, running := plannedRisks(c, t, p), runningRisks(c, t, p)
+			facts.Held.Add(tp, slices.Concat(t.awaitsConsent[p.ID], risksOfHeldLead(c, t, p)))
+			facts.Accepted.Add(tp, lists.Filter(planned, t.risks.hasConsent))
+			facts.Running.Add(tp, running)
+			for _, r := range lists.Filter(slices.Concat(planned, running), t.risks.hasConsent) {
+				accepted.Add(t.name, r)
+			}
+		}
+		if t.change != nil {
+			t.change.ConfigsGuardMoves = configsGuardMoves(c, t)
+		}
+	}
+	if len(accepted) > 0 {
+		plan.AcceptedRisks = accepted
+	}
+	return facts
+}
+
+// plannedRisks returns the risks of a partition's assignment.
+func plannedRisks(c *clusterModel, t *topicModel, p *state.Partition) []plans.MoveRisk {
+	a := t.assignment(p.ID)
+	if a == nil {
+		return nil
+	}
+	risks := risksOfList(c.topology, t.risks.during, p, a.After)
+	if a.Interim != nil {
+		risks = append(risks, t.risks.during.RisksOfBroker(p, a.Interim[0])...)
+	}
+	return risks
+}
+
+// runningRisks returns the risks of the unfinished copies that the plan keeps.
+func runningRisks(c *clusterModel, t *topicModel, p *state.Partition) (risks []plans.MoveRisk) {
+	if !p.InFlight() || (c.scope.Limited && !t.planned()) {
+		return nil
+	}
+	for _, id := range state.Without(p.Adding, p.ISR) {
+		if slices.Contains(t.after[p.ID], id) {
+			risks = append(risks, t.risks.during.RisksOfCopy(p, id)...)
+		}
+	}
+	return risks
+}
+
+// configsGuardMoves returns the value of plans.Change.ConfigsGuardMoves for an existing topic.
+func configsGuardMoves(c *clusterModel, t *topicModel) bool {
+	needsConfigs := func(a plans.Assignment) bool {
+		if len(a.Before) == 0 {
+			return false
+		}
+		p := &t.live.Partitions[a.Partition]
+		during := risksOfList(c.topology, t.risks.during, p, a.After)
+		isEnded := func(r plans.MoveRisk) bool { return !slices.Contains(during, r) }
+		return slices.ContainsFunc(risksOfList(c.topology, t.risks.now, p, a.After), isEnded)
+	}
+	copies := slices.ContainsFunc(t.live.Partitions, state.Partition.IsCopying) ||
+		slices.ContainsFunc(t.assignments(), func(a plans.Assignment) bool { return len(a.Before) > 0 && a.Copies() > 0 })
+	return (t.risks.turnsOnUncleanLate && copies) || slices.ContainsFunc(t.assignments(), needsConfigs)
+}
+
+// movesMayNeed reports whether a consent allows a risk that some copy or election can have. That consent must stay. The
+// argument topic is "" for broker_defaults, whose consent is for all topics.
+func movesMayNeed(c *clusterModel, topic string) bool {
+	files, defaults := c.fullConfig, c.brokerDefaults()
+	topics := c.snapshot.Topics
+	if topic != "" {
+		topics = []state.Topic{*orEmpty(c.snapshot.Topic(topic))}
+	}
+	return slices.ContainsFunc(topics, func(t state.Topic) bool {
+		isAllowed := func(r plans.MoveRisk) bool { return r.IsAllowedByDefaults(files, t.Name) }
+		if topic != "" {
+			isAllowed = func(r plans.MoveRisk) bool { return r.IsAllowedByTopic(files, t.Name) }
+		}
+		return slices.ContainsFunc(plans.ReplicaConfigs{BrokerDefaults: defaults, Topic: t.Config}.PossibleRisks(), isAllowed)
+	})
+}
