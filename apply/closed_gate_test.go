@@ -64,8 +64,10 @@ func TestAClosedGateStaysClosed(t *testing.T) {
 			require.NoError(l, l.RestartBroker(3))
 			l.passTime(time.Minute)
 			l.journal(func(j *journal.Journal) {
-				_, err := apply.Elect(l.Context(), l.env(j), func(string, state.BrokerID) bool { return true },
-					config.DefaultApply().Elections)
+				_, err := apply.Elect(l.Context(), l.env(j), apply.ElectOptions{
+					IsWanted: func(state.TopicPartition, state.BrokerID) bool { return true },
+					Pace:     config.DefaultApply().Elections,
+				})
 				require.NoError(l, err)
 			})
 		},

@@ -9,7 +9,6 @@ import (
 
 	"ballast/apply"
 	"ballast/apply/journal"
-	"ballast/config"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -33,7 +32,7 @@ func TestACommandNamesTheRequiredFieldThatIsMissing(t *testing.T) {
 			"CheckCluster":   apply.CheckCluster(ctx, o, &state.Snapshot{}),
 			"Cancel":         errorOf(apply.Cancel(ctx, env, false)),
 			"ClearThrottles": errorOf(apply.ClearThrottles(ctx, env, nil)),
-			"Elect":          errorOf(apply.Elect(ctx, env, nil, config.Elections{})),
+			"Elect":          errorOf(apply.Elect(ctx, env, apply.ElectOptions{})),
 			"Lock":           errorOf(apply.Lock(ctx, env)),
 			"Pause":          errorOf(apply.Pause(ctx, env, time.Hour, "")),
 			"Unpause":        errorOf(apply.Unpause(ctx, env)),

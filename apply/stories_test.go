@@ -276,8 +276,10 @@ func TestElectMakesPreferredLeadersLead(t *testing.T) {
 	require.NoError(l, l.StopBroker(4))
 	start := l.clock.Now()
 	l.journal(func(j *journal.Journal) {
-		res, err := apply.Elect(t.Context(), l.env(j), func(topic string, _ state.BrokerID) bool { return topic == "orders" },
-			config.Elections{Count: 1, Every: 60})
+		res, err := apply.Elect(t.Context(), l.env(j), apply.ElectOptions{
+			IsWanted: func(tp state.TopicPartition, _ state.BrokerID) bool { return tp.Topic == "orders" },
+			Pace:     config.Elections{Count: 1, Every: 60},
+		})
 		if assert.NoError(t, err) {
 			assert.Equal(t, apply.ExitStopped, res.Exit)
 			assert.Equal(t, []string{"orders-0", "orders-1"}, partitionNames(res.Elected))
