@@ -28,6 +28,7 @@ const (
 	Estimate  Promise = "runs keep to their estimate"
 	Takeover  Promise = "a takeover keeps the replicas that its plan keeps"
 	Gates     Promise = "a closed gate stays closed"
+	LastCopy  Promise = "the last complete copy stays"
 	ELR       Promise = "Kafka remembers the complete copies"
 )
 
@@ -163,6 +164,8 @@ func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) f
 		c.verify(v, Shown, run.checkShown(v, writes[i]))
 		c.verify(v, Takeover, run.checkTakeover(v, w))
 		c.verify(v, Gates, c.checkGate(v, w))
+		c.verify(v, LastCopy, checkLastCopy(v, w))
+		c.verify(v, Consent, run.checkRisks(v, w))
 		if _, seen := before[w.Topic]; !seen && !isThrottle(w.setting.key) {
 			before[w.Topic] = readTopic(v, w.Topic)
 		}

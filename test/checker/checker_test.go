@@ -142,6 +142,25 @@ func (r *rogue) copyToFormerReplica() {
 	}))
 }
 
+// cancelLastCopy cancels a move of "t" to [1 2 3] while only broker 2 is in sync. The controller refuses that.
+func (r *rogue) cancelLastCopy() {
+	require.NoError(r, r.box.StopBroker(3))
+	require.NoError(r, r.box.ForeignReassignment("t", 0, 1, 2, 3))
+	r.clock.Advance(time.Minute)
+	require.NoError(r, r.box.StopBroker(1))
+	r.clock.Advance(time.Minute)
+	_, err := r.client.Reassign(r.Context(), []state.Reassignment{{TopicPartition: state.TopicPartition{Topic: "t"}}})
+	require.NoError(r, err)
+}
+
+// moveWith returns a function that lets another client set a config, and then moves "t".
+func moveWith(resource state.ConfigResource, key, value string) func(*rogue) {
+	return func(r *rogue) {
+		require.NoError(r, r.box.ForeignConfig(resource, key, &value))
+		r.move()
+	}
+}
+
 func TestEachPromiseCanFail(t *testing.T) {
 	const steps = `"steps": [
 		{"kind": "reassign", "topic": "t", "moves": [{"after": [2]}, {"after": [1, 2, 3]}]},
@@ -155,6 +174,8 @@ func TestEachPromiseCanFail(t *testing.T) {
 	const quota = `"steps": [
 		{"kind": "set_values", "address": "quota.User:a", "config": [{"name": "producer_byte_rate", "after": "1"}]}]`
 	const moved = `"changes": [{"topic": "t", "assignments": [{"after": [2]}]}]`
+	const accepted = `"accepted_risks": {"t": [{"config": "unclean.leader.election.enable", "value": "true"}]}`
+	moveUnclean := moveWith(state.ConfigResource{Type: state.TopicResource, Name: "t"}, state.UncleanElection, "true")
 	for name, c := range map[string]struct {
 		plan   string
 		act    func(*rogue)
@@ -177,7 +198,14 @@ func TestEachPromiseCanFail(t *testing.T) {
 			exit:   3,
 			broken: checker.Consent,
 		},
-		"a move without a step": {act: (*rogue).move, exit: 3, broken: checker.Shown},
+		"a copy under unclean elections": {plan: steps, act: moveUnclean, exit: 3, broken: checker.Consent},
+		"such a copy with consent":       {plan: steps + "," + accepted, act: moveUnclean, exit: 3},
+		"a copy to a shorter retention": {
+			plan: steps, exit: 3, broken: checker.Consent,
+			act: moveWith(state.ConfigResource{Type: state.BrokerResource, Name: "2"}, state.RetentionMsDefault, "1000"),
+		},
+		"a cancel of the last copy": {plan: steps, act: (*rogue).cancelLastCopy, exit: 3, broken: checker.LastCopy},
+		"a move without a step":     {act: (*rogue).move, exit: 3, broken: checker.Shown},
 		"a shorter default": {
 			plan: defaults, act: setValue("broker_defaults", "", "log.retention.ms", "1"), exit: 3, broken: checker.Consent,
 		},

@@ -33,8 +33,9 @@ type plan struct {
 		Topic string
 		Value int
 	} `json:"min_isr_holds"`
-	Apply    limits
-	Estimate *struct {
+	AcceptedRisks map[string][]acceptedRisk `json:"accepted_risks"`
+	Apply         limits
+	Estimate      *struct {
 		Seconds      int64
 		UnknownSizes int `json:"unknown_sizes"`
 	}
