@@ -89,3 +89,28 @@ func TestNoLowerMinISRIsAdvisedBesideAnOfflinePartition(t *testing.T) {
 	offline.Leader, offline.ISR, offline.ELR = state.NoLeader, nil, given.On(3, 4)
 	assert.NotContains(t, advice(), "lower")
 }
+
+func TestTheRecoveryLiftsACordonBeforeItElects(t *testing.T) {
+	survivors := []state.Survivor{{Broker: 1, EndOffset: 100}, {Broker: 3, EndOffset: 700}}
+	p := state.Partition{Replicas: given.On(1, 2, 3), Leader: state.NoLeader, ELR: given.On(2), Survivors: survivors}
+	s := down(cluster(topicWith("", p)), 2)
+	s.Broker(1).Cordoned = true
+	found := only(t, "partitions_lost", findings.Diagnose(declaring(config.Broker{ID: 2, Dead: true}), s))
+	advice := diag.Text(found.Detail, found.Remedies)
+	assert.Contains(t, advice, "1. Lift the cordon of broker 1")
+	assert.NotContains(t, advice, "--election-type")
+}
+
+func TestALeavingReplicaCountsWhileItsPartitionIsOffline(t *testing.T) {
+	p := state.Partition{
+		Replicas: given.On(2, 1), Adding: given.On(2), Removing: given.On(1), Leader: state.NoLeader, ELR: given.On(1),
+	}
+	found := only(t, "broker_down", findings.Diagnose(declaring(), down(cluster(topicWith("", p)), 1)))
+	assert.Len(t, found.Partitions, 1)
+	assert.NotContains(t, diag.Text(found.Detail, found.Remedies), "unregister")
+
+	p.Offline = given.On(1)
+	s := cluster(topicWith("", p))
+	s.Broker(1).LogDirs[0].Offline = true
+	assert.Len(t, only(t, "log_dir_failed", findings.Diagnose(declaring(), s)).Partitions, 1)
+}

@@ -145,7 +145,9 @@ func (r *rogue) copyToFormerReplica() {
 // cancelLastCopy cancels a move of "t" to [1 2 3] while only broker 2 is in sync. The controller refuses that.
 func (r *rogue) cancelLastCopy() {
 	require.NoError(r, r.box.StopBroker(3))
-	require.NoError(r, r.box.ForeignReassignment("t", 0, 1, 2, 3))
+	r.expectAccepted(r.client.Reassign(r.Context(), []state.Reassignment{
+		{TopicPartition: state.TopicPartition{Topic: "t"}, Replicas: []state.BrokerID{1, 2, 3}},
+	}))
 	r.clock.Advance(time.Minute)
 	require.NoError(r, r.box.StopBroker(1))
 	r.clock.Advance(time.Minute)

@@ -1,0 +1,53 @@
+package kafka_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ballast/state"
+	"ballast/state/kafka"
+	"ballast/state/sandbox"
+	"ballast/test/given"
+)
+
+func TestOnlyAStorageErrorMakesAnUnlistedReplicaOffline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := sandbox.Empty(3, 1)
+		cluster.Broker(3).LogDirs = []state.LogDir{{Path: "/a"}, {Path: "/b"}}
+		cluster.Topics = []state.Topic{given.Topic("failed", given.On(1, 2)), given.SizedTopic("new", 1e12, given.On(1, 2))}
+		network := &sandbox.Network{}
+		s, err := sandbox.Start(sandbox.Options{Snapshot: cluster, Network: network, LateLogDirs: true})
+		require.NoError(t, err)
+		defer s.Close()
+		client := dial(t, kafka.Options{Bootstrap: s.Bootstrap(), Proxy: network.Dial})
+		require.NoError(t, s.ForeignReassignment("failed", 0, 1, 3))
+		time.Sleep(time.Minute) // The clock is simulated.
+		require.NoError(t, s.FailLogDir(3, "/a"))
+		require.NoError(t, s.ForeignReassignment("new", 0, 1, 3)) // The broker does not list this replica yet.
+
+		snap, err := client.Snapshot(t.Context())
+		require.NoError(t, err)
+		assert.Equal(t, given.On(1, 3), snap.Topic("failed").Partitions[0].ISR)
+		assert.Equal(t, given.On(3), snap.Topic("failed").Partitions[0].Offline)
+		assert.Empty(t, snap.Topic("new").Partitions[0].Offline)
+	})
+}
+
+func TestWhichReplicasAreShort(t *testing.T) {
+	for policy, want := range map[string][]state.BrokerID{"delete": {2}, "compact": nil} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := sandbox.Empty(3, 1)
+			orders := given.WithWriteRate(given.SizedTopic("orders", 1e8, given.On(1, 2, 3)), 1000)
+			cluster.Topics = []state.Topic{given.WithOverrides(orders, state.CleanupPolicy, policy)}
+			s, options := startInMemory(t, cluster)
+			require.NoError(t, s.TrimReplica(state.TopicPartition{Topic: "orders"}, 2))
+			snap, err := dial(t, options).Snapshot(t.Context())
+			require.NoError(t, err)
+			assert.ElementsMatch(t, want, snap.Topics[0].Partitions[0].Short, policy)
+		})
+	}
+}
