@@ -64,7 +64,7 @@ func (c *Client) addFailedReplicas(ctx context.Context, s *state.Snapshot) {
 }
 
 // addShortReplicas sets Partition.Short. It sends no request unless a follower is much smaller than its leader. Such a
-// follower counts as short if the lookups fail.
+// follower counts as short if the lookups fail, unless it is out of sync, which can explain its size.
 func (c *Client) addShortReplicas(ctx context.Context, s *state.Snapshot, sizes []state.BrokerLogDirs) {
 	var followers, leaders []state.OffsetQuery
 	for _, ofBroker := range sizes {
@@ -81,8 +81,12 @@ func (c *Client) addShortReplicas(ctx context.Context, s *state.Snapshot, sizes 
 	for _, q := range followers {
 		start, isStartRead := starts[q]
 		first, isFirstRead := kept[q.TopicPartition]
-		lacksNothing := start == 0 || isFirstRead && (first.At.IsZero() || first.Offset >= start)
-		if p := s.Partition(q.TopicPartition); !isStartRead || !lacksNothing {
+		p := s.Partition(q.TopicPartition)
+		isShort := slices.Contains(p.ISR, q.Leader)
+		if isStartRead && (start == 0 || isFirstRead) {
+			isShort = !first.At.IsZero() && first.Offset < start
+		}
+		if isShort {
 			p.Short = append(p.Short, q.Leader)
 		}
 	}

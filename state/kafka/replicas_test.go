@@ -48,6 +48,17 @@ func TestWhichReplicasAreShort(t *testing.T) {
 			snap, err := dial(t, options).Snapshot(t.Context())
 			require.NoError(t, err)
 			assert.ElementsMatch(t, want, snap.Topics[0].Partitions[0].Short, policy)
+
+			s.StallMove("orders", 0)
+			for _, change := range []func(state.BrokerID) error{s.StopBroker, s.RestartBroker} {
+				require.NoError(t, change(2))
+				require.NoError(t, s.Fill("orders", 0, 1e6))
+			}
+			time.Sleep(time.Minute) // The clock is simulated.
+			snap, err = dial(t, options).Snapshot(t.Context())
+			require.NoError(t, err)
+			require.NotContains(t, snap.Topics[0].Partitions[0].ISR, state.BrokerID(2))
+			assert.ElementsMatch(t, want, snap.Topics[0].Partitions[0].Short, "%s, while it lags", policy)
 		})
 	}
 }

@@ -12,8 +12,8 @@ import (
 
 // This file has the ways in which Kafka loses records during moves and elections.
 
-// allowsUncleanElections reports whether the controller can elect a replica of the topic that is out of sync. The topic's
-// value and a dynamic default both win over the controller's file.
+// allowsUncleanElections reports whether the controller can elect a replica of the topic that is out of sync. The
+// topic's value and a dynamic default both win over the controller's file.
 func (c *cluster) allowsUncleanElections(t *topic) bool {
 	value, source := c.topicValue(t, state.UncleanElection, nil)
 	isFromFile := source == kmsg.ConfigSourceDefaultConfig || source == kmsg.ConfigSourceStaticBrokerConfig
@@ -40,8 +40,8 @@ func (c *cluster) electAfterConfigChange() {
 	}
 }
 
-// dropCopiesAtOnce deletes some of the replicas that a move is adding, as a controller with ZooKeeper does. If only those
-// were in sync, no election brings the partition back.
+// dropCopiesAtOnce deletes some of the replicas that a move is adding, as a controller with ZooKeeper does. If only
+// those were in sync, no election brings the partition back.
 func (c *cluster) dropCopiesAtOnce(p *partition, dropped []int32) {
 	isr := without(p.isr, dropped)
 	p.isOrphaned = p.isOrphaned || (len(isr) == 0 && len(p.isr) > 0)
@@ -55,8 +55,8 @@ func (c *cluster) isUnknownToController(p *partition, id int32) bool {
 	return c.LateLogDirs && c.alive(id) && id != p.leader && slices.Contains(p.movedTo, id)
 }
 
-// TrimReplica lets a follower drop the older half of its records, as a shorter retention of its broker does. It stays in
-// sync. Once it leads, the other replicas drop those records too. It fails unless the broker follows the partition.
+// TrimReplica lets a follower drop the older half of its records, as a shorter retention of its broker does. It stays
+// in sync. Once it leads, the other replicas drop those records too. It fails unless the broker follows the partition.
 func (s *Sandbox) TrimReplica(tp state.TopicPartition, id state.BrokerID) error {
 	c, unlock := s.lock()
 	defer unlock()
