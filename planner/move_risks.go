@@ -46,12 +46,12 @@ func assessRisks(c *clusterModel, topics []*topicModel) {
 	}
 }
 
-// defaultsDuringMoves returns the plan's changes of the defaults that can be in effect while it moves partitions. A step
-// that also sets the min ISR can follow the moves, so no move counts on it.
+// defaultsDuringMoves returns the plan's changes of the defaults that can be in effect while it moves partitions. A
+// step that also raises the min ISR follows the moves, so no move counts on it.
 func defaultsDuringMoves(c *clusterModel) (during plans.ValueChange) {
 	during.Entity = state.Entity{Block: state.BrokerDefaults.Block}
 	planned := UnappliedDefaults(c.fullConfig, c.snapshot, c.scope)
-	for _, key := range append([]string{state.UncleanElection}, plans.InheritedLimits...) {
+	for _, key := range plans.RiskyConfigs {
 		switch edit := planned.InheritedAs(key); {
 		case edit == nil:
 		case key == state.UncleanElection && plans.MayTurnOnUncleanElections(edit.Before, edit.After):
@@ -59,7 +59,7 @@ func defaultsDuringMoves(c *clusterModel) (during plans.ValueChange) {
 				turnOn := plans.StepConfig{Name: edit.Name, After: new("true")}
 				during.Values = append(during.Values, plans.ValueEdit{StepConfig: turnOn})
 			}
-		case planned.InheritedAs(state.MinISRConfig) == nil:
+		case !raisesDefaultMinISR(c, planned.InheritedAs(state.MinISRConfig)):
 			during.Values = append(during.Values, *edit)
 		}
 	}
@@ -133,6 +133,15 @@ func (b *brokerModel) isRiskyNow(p *state.Partition) bool {
 	return b.risks[p] != nil && len(b.risks[p].now.RisksOfBroker(p, b.ID)) > 0
 }
 
+// keepsMoreThanAny reports whether a copy to one of some brokers would have a risk if this broker led the partition.
+func (b *brokerModel) keepsMoreThanAny(p *state.Partition, brokers []state.BrokerID) bool {
+	led := *p
+	led.Leader = b.ID
+	return b.risks[p] != nil && slices.ContainsFunc(state.Without(brokers, p.Replicas), func(id state.BrokerID) bool {
+		return len(b.risks[p].now.RisksOfBroker(&led, id)) > 0
+	})
+}
+
 // mayLeadAtOnce reports whether the broker can take the lead before the plan has changed any config.
 func (b *brokerModel) mayLeadAtOnce(p *state.Partition) bool {
 	awaitsConfigs := b.isRiskyNow(p) && len(b.risks[p].during.RisksOfBroker(p, b.ID)) == 0
@@ -184,7 +193,8 @@ func risksOfHeldLead(c *clusterModel, t *topicModel, p *state.Partition) []plans
 	hasRule := t.planned() && (followsPin || (t.choosesLeaders() && !t.isPinned(p.ID)))
 	for _, id := range after {
 		b := c.broker(id)
-		isWanted := leader.demoted || (b.promoted && c.scope.IsMerge) || (hasRule && id == declaredLeader(c.topology, t, int(p.ID)))
+		isDeclared := hasRule && id == declaredLeader(c.topology, t, int(p.ID))
+		isWanted := isDeclared || leader.demoted || (b.promoted && c.scope.IsMerge)
 		if isWanted && b.isAllowedToLead() && b.isBarredFrom(p) {
 			return b.barringRisks(p)
 		}

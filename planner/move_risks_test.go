@@ -91,7 +91,10 @@ func TestCopiesNeedTheStepThatEndsTheirRisk(t *testing.T) {
 		defaults map[string]string
 	}{
 		"unclean elections": {uncleanCluster(topic("a", given.On(1, 2, 3))), map[string]string{state.UncleanElection: "false"}},
-		"a retention":       {unevenCluster(4, topic("a", given.On(1, 2, 3))), map[string]string{state.RetentionMsDefault: "-1"}},
+		"beside a min ISR": {
+			uncleanCluster(topic("a", given.On(1, 2, 3))), map[string]string{state.UncleanElection: "false", state.MinISRConfig: "1"},
+		},
+		"a retention": {unevenCluster(4, topic("a", given.On(1, 2, 3))), map[string]string{state.RetentionMsDefault: "-1"}},
 	} {
 		p := planOf(withDefaultsBlock(draining1(), c.defaults, nil), c.live)
 		require.Len(t, p.Steps, 3, name)
@@ -188,4 +191,27 @@ func TestABrokersOwnValueNeedsItsOwnCommand(t *testing.T) {
 	live.Broker(4).Config[state.RetentionMsDefault] = state.ConfigValue{Value: oneDay, Source: state.SourceBroker}
 	command := diagnostic(t, planOf(draining1(), live), plans.AwaitsConsent).Remedies[0].Command.String()
 	assert.Contains(t, command, "--entity-type brokers --entity-name 4 --add-config log.retention.ms="+state.WeekMs)
+}
+
+func TestTheJournalGetsNoBlockToEndItsRisk(t *testing.T) {
+	d := draining1()
+	d.Journal = config.Journal{Backend: config.KafkaJournal, Topic: "journal"}
+	live := given.Cluster(4, 1, given.WithOverrides(topic("journal", given.On(1, 2, 3)), state.UncleanElection, "true"))
+	remedy := diagnostic(t, planOf(d, live), plans.AwaitsConsent).Remedies[0]
+	assert.Contains(t, remedy.Command.String(), "--entity-type topics --entity-name journal")
+}
+
+func TestADrainCopiesIfOnlyAShortReplicaWouldStay(t *testing.T) {
+	live := given.Cluster(3, 1, topic("a", given.On(1, 2)))
+	live.Topics[0].Partitions[0].Short = given.On(2)
+	p := planOf(drain(desired(declaredTopic("a", 0, 1)), 1), live)
+	assert.Equal(t, given.On(3), change(t, p, "a").Assignments[0].After)
+}
+
+func TestNoHandoverMakesAReceiverRisky(t *testing.T) {
+	live := unevenCluster(4, given.WithSize(topic("a", slices.Repeat([][]state.BrokerID{given.On(1, 2, 3)}, 9)...), 1e11))
+	live.Broker(1).Config = live.Broker(4).Config
+	for _, a := range change(t, planOf(draining1(), live), "a").Assignments {
+		assert.False(t, a.Handover)
+	}
 }

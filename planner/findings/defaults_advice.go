@@ -11,8 +11,8 @@ import (
 	"ballast/state"
 )
 
-// This file writes the remedies that add lines to broker_defaults. A first such block resets the defaults of topics that
-// it omits, so it must list them.
+// This file writes the remedies that add lines to broker_defaults. A first such block resets the defaults of topics
+// that it omits, so it must list them.
 
 var defaultsEntity = state.Entity{Block: state.BrokerDefaults.Block}
 

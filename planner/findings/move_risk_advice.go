@@ -39,7 +39,8 @@ func (a riskAdvice) explain(list RiskyPartitions) string {
 		sentenceIf(has(plans.ShortReplica), "`ballast status` says how to refill such a replica."))
 }
 
-// toEnd returns the remedies that end the risks. A default ends all that are neither a topic's nor a broker's own value.
+// toEnd returns the remedies that end the risks. A default ends all that are neither a topic's nor a broker's own
+// value.
 func (a riskAdvice) toEnd(list RiskyPartitions) (remedies []diag.Remedy) {
 	list = lists.Filter(list, func(r riskyPartition) bool { return r.IsLimit() || r.Cause == plans.UncleanElections })
 	defaults, targets := map[string]string{}, []string{}
@@ -53,16 +54,21 @@ func (a riskAdvice) toEnd(list RiskyPartitions) (remedies []diag.Remedy) {
 			return v.Source == state.SourceBroker && !topicconfig.SameValue(key, v.Value, safe)
 		})
 		for _, b := range own {
-			remedies = append(remedies, diag.Remedy{Purpose: "To change a broker's own value", Command: phrase.KafkaTool(
-				"kafka-configs", "--alter", "--entity-type", "brokers", "--entity-name", fmt.Sprint(b.ID),
-				"--add-config", plans.DefaultKey(key).Item+"="+safe)})
+			remedies = append(remedies, toSetByHand("brokers", fmt.Sprint(b.ID), plans.DefaultKey(key).Item, safe))
 		}
 		defaults[key], targets = safe, append(targets, plans.DefaultKey(key).Target())
 	}
 	if len(defaults) > 0 {
 		remedies = append(remedies, a.toSetDefaults(defaults, targets))
 	}
-	return append(remedies, a.toTurnOffOverrides(lists.Filter(list, func(r riskyPartition) bool { return r.IsOverride }))...)
+	overrides := lists.Filter(list, func(r riskyPartition) bool { return r.IsOverride })
+	return append(remedies, a.toTurnOffOverrides(overrides)...)
+}
+
+// toSetByHand returns the remedy for a config of a single broker, or of the journal's topic.
+func toSetByHand(kind, name, key, value string) diag.Remedy {
+	return diag.Remedy{Purpose: "To change a value that no block can declare", Command: phrase.KafkaTool(
+		"kafka-configs", "--alter", "--entity-type", kind, "--entity-name", name, "--add-config", key+"="+value)}
 }
 
 // safeValue returns a default that ends a risk, and deletes no record on any broker. If one is down, its limit is
@@ -105,7 +111,12 @@ func (a riskAdvice) toSetDefaults(defaults map[string]string, targets []string) 
 func (a riskAdvice) toTurnOffOverrides(list RiskyPartitions) (remedies []diag.Remedy) {
 	entry := hclEntries(map[string]string{state.UncleanElection: "false"})
 	hasBlock := func(topic string) bool { return a.config.Topic(topic) != nil }
-	for _, topics := range lists.GroupBy(list.topics(), hasBlock) {
+	journal := a.config.Journal.Topic
+	if slices.Contains(list.topics(), journal) {
+		remedies = append(remedies, toSetByHand("topics", journal, state.UncleanElection, "false"))
+	}
+	declarable := slices.DeleteFunc(list.topics(), func(topic string) bool { return topic == journal })
+	for _, topics := range lists.GroupBy(declarable, hasBlock) {
 		r := diag.Remedy{Purpose: "To end the risk of a topic's own value"}
 		if hasBlock(topics[0]) {
 			r.In, r.Declare = "the config of "+phrase.NounAndList("topic", "%q", topics), entry
@@ -148,7 +159,8 @@ func (a riskAdvice) toAccept(list RiskyPartitions) (remedies []diag.Remedy) {
 // withRepeatedRun gives a remedy the command of a plan with -target, because that plan would leave the new line out.
 func (a riskAdvice) withRepeatedRun(r diag.Remedy, moreTargets ...string) diag.Remedy {
 	if len(a.plan.Targets) > 0 && !a.plan.Scope.IsMerge {
-		r.Command = phrase.ApplyCommand.With(phrase.TargetFlags(lists.SortedUnique(slices.Concat(a.plan.Targets, moreTargets)))...)
+		targets := lists.SortedUnique(slices.Concat(a.plan.Targets, moreTargets))
+		r.Command = phrase.ApplyCommand.With(phrase.TargetFlags(targets)...)
 		r.Repairs = slices.ContainsFunc(a.config.Brokers, func(b config.Broker) bool {
 			return b.HasDeadPart() && a.plan.Scope.Has(plans.BrokerAddress(b.ID))
 		})

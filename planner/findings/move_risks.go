@@ -94,7 +94,8 @@ const ShortReplica = "short_replica"
 // shortReplicas names the followers that lack records which their leader keeps. Only a new copy refills one.
 func shortReplicas(c *cluster) (found []Finding) {
 	for _, t := range c.snapshot.Topics {
-		var short, names = []state.BrokerID{}, []string{}
+		var short []state.BrokerID
+		var names []string
 		var partitions []state.TopicPartition
 		for _, p := range lists.Filter(t.Partitions, func(p state.Partition) bool { return len(p.Short) > 0 }) {
 			tp := state.TopicPartition{Topic: t.Name, Partition: p.ID}
@@ -104,24 +105,33 @@ func shortReplicas(c *cluster) (found []Finding) {
 		if len(short) == 0 {
 			continue
 		}
-		f := c.aboutTopic(ShortReplica, t.Name, "", "has replicas that lack older records: "+phrase.List("%s", names),
-			"Kafka counts them as in sync. If it elects one, the other replicas delete those records too. "+
-				"First give all brokers the same default retention. Undo the following lines once their run has ended.")
+		f := c.aboutTopic(ShortReplica, t.Name, "", "has replicas that seem to lack older records: "+phrase.List("%s", names),
+			"They are much smaller than their leaders, and are not known to start as early. If Kafka elects one, the other "+
+				"replicas delete those records too. Only a new copy refills one. First give all brokers the same default "+
+				"retention. Then move the topic off that broker, and undo that once the run has ended.")
 		f.Partitions, f.isImminent = partitions, true
-		found = append(found, f.with(refillRemedies(c, &t, short)...))
+		found = append(found, f.with(refillRemedies(c, &t, short[0])...))
 	}
 	return found
 }
 
-// refillRemedies moves a topic off some brokers, with fewer replicas if no other broker is spare.
-func refillRemedies(c *cluster, t *state.Topic, short []state.BrokerID) []diag.Remedy {
-	others := state.Without(c.snapshot.LiveBrokers(), short)
-	if len(others) == 0 {
+// refillRemedies moves a topic off one broker, with one replica less if no other broker is spare. It returns nothing
+// while a replica is out of sync, because the topic could then keep too few.
+func refillRemedies(c *cluster, t *state.Topic, short state.BrokerID) []diag.Remedy {
+	if slices.ContainsFunc(t.Partitions, func(p state.Partition) bool { return len(p.ISR) < len(p.Replicas) }) {
 		return nil
 	}
-	r := diag.Remedy{Purpose: "To replace those replicas", In: "its block"}
+	others := lists.Filter(c.snapshot.LiveBrokers(), func(id state.BrokerID) bool {
+		return id != short && !c.config.DeclaredBroker(id).Drain
+	})
+	r := diag.Remedy{Purpose: "To replace those of one broker", In: "its block"}
 	r.Declare = "replicas { brokers = " + strings.ReplaceAll(fmt.Sprint(others), " ", ", ") + " }"
-	if len(others) < t.UsualFactor() {
+	switch factor := t.UsualFactor(); {
+	case len(others) < max(1, factor-1):
+		return nil
+	case len(others) < min(factor, c.minISR(t)):
+		r.Declare = fmt.Sprintf("replication_factor = %d\nmin_insync_replicas = %[1]d\n%s", len(others), r.Declare)
+	case len(others) < factor:
 		r.Declare = fmt.Sprintf("replication_factor = %d\n%s", len(others), r.Declare)
 	}
 	if c.config.Topic(t.Name) == nil {

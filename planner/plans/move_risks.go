@@ -124,10 +124,13 @@ func (accepted AcceptedRisks) FirstWithoutConsent(d *config.Desired) string {
 	return ""
 }
 
-// InheritedLimits are the topic configs by which one broker can keep fewer records than another.
-var InheritedLimits = []string{
+// inheritedLimits are the topic configs by which one broker can keep fewer records than another.
+var inheritedLimits = []string{
 	state.RetentionMs, state.RetentionBytes, state.CleanupPolicy, state.MinCompactionLag, state.TombstoneRetention,
 }
+
+// RiskyConfigs are all topic configs that can be the Config of a MoveRisk.
+var RiskyConfigs = append([]string{state.UncleanElection}, inheritedLimits...)
 
 // UncleanRisk is the risk of each copy of a topic that allows unclean elections.
 var UncleanRisk = MoveRisk{Cause: UncleanElections, Config: state.UncleanElection, Value: "true", Safe: "false"}
@@ -135,7 +138,7 @@ var UncleanRisk = MoveRisk{Cause: UncleanElections, Config: state.UncleanElectio
 // LowerDefaults returns a risk for each config by which a broker keeps fewer of a topic's records than the leader.
 func LowerDefaults(onLeader, onBroker state.ConfigLookup, broker state.BrokerID) (risks []MoveRisk) {
 	move := ConfigTransition{Before: onLeader, After: onBroker}
-	for _, key := range InheritedLimits {
+	for _, key := range inheritedLimits {
 		safe, isSafeKnown := onLeader(key)
 		value, isKnown := onBroker(key)
 		if isSafeKnown && isKnown && value != safe && len(move.Loss(key)) > 0 {
@@ -158,10 +161,9 @@ type BrokerDefaults struct {
 // NewBrokerDefaults compares the defaults of a snapshot's brokers.
 func NewBrokerDefaults(s *state.Snapshot) *BrokerDefaults {
 	d, isSeen := &BrokerDefaults{snapshot: s}, map[string]bool{}
-	keys := append([]string{state.UncleanElection}, InheritedLimits...)
 	for i := range s.Brokers {
 		b := &s.Brokers[i]
-		values := fmt.Sprint(lists.Map(keys, func(key string) string { return b.TopicDefault(key).Value }))
+		values := fmt.Sprint(lists.Map(RiskyConfigs, func(key string) string { return b.TopicDefault(key).Value }))
 		if _, isUnread := s.FindUnread(state.PartBrokerConfig, fmt.Sprint(b.ID)); isUnread && b.Alive {
 			d.unread = append(d.unread, b.ID)
 		} else if b.Alive && len(b.Config) > 0 && !isSeen[values] {
@@ -253,7 +255,7 @@ func (c ReplicaConfigs) compare(leader, b *state.Broker) []MoveRisk {
 }
 
 func (c ReplicaConfigs) inheritsRetention() bool {
-	return slices.ContainsFunc(InheritedLimits, func(key string) bool { return c.Topic[key].Source != state.SourceTopic })
+	return slices.ContainsFunc(inheritedLimits, func(key string) bool { return c.Topic[key].Source != state.SourceTopic })
 }
 
 // MayTurnOnUncleanElections reports whether a write of a topic's override or of a default can allow unclean elections.

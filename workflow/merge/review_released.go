@@ -10,7 +10,6 @@ import (
 	"ballast/internal/phrase"
 	"ballast/planner"
 	"ballast/planner/plans"
-	"ballast/state"
 )
 
 // warnOfReleasedMoves names the moves that wait for consent, if the pull request ends their risk or accepts it. Such a
@@ -23,7 +22,9 @@ func (r *reviewer) warnOfReleasedMoves(changes []*change) {
 	if len(held) == 0 {
 		return
 	}
-	later := planner.Make(&r.head.Desired, r.live, planner.Options{})
+	// The moves can need a second job, if the same step raises the default min ISR.
+	afterDefaults := planner.WithDefaults(&r.head.Desired, r.live, lists.Map(plans.RiskyConfigs, plans.DefaultKey))
+	later := planner.Make(&r.head.Desired, afterDefaults, planner.Options{})
 	var work plans.Summary
 	released := lists.Filter(held, func(topic string) bool {
 		c := later.ChangeOf(topic)
@@ -37,7 +38,8 @@ func (r *reviewer) warnOfReleasedMoves(changes []*change) {
 	}
 	r.warn("", "releases_moves", "This releases the waiting moves of "+phrase.NounAndList("topic", "%q", released),
 		fmt.Sprintf("If an earlier merge has asked for them, the job then copies %s (%s), and changes %s.",
-			phrase.Count(work.ReplicasAdded, "replica"), phrase.Bytes(work.BytesToCopy), phrase.Count(work.LeadersMoved, "leader")))
+			phrase.Count(work.ReplicasAdded, "replica"), phrase.Bytes(work.BytesToCopy),
+			phrase.Count(work.LeadersMoved, "leader")))
 	for _, d := range later.Diagnostics {
 		isShown := slices.ContainsFunc(r.plan.Diagnostics, func(shown diag.Diagnostic) bool { return shown.Code == d.Code })
 		if (d.Code == plans.MoveLosesData || d.Code == plans.RiskyCopy) && !isShown {
@@ -48,7 +50,7 @@ func (r *reviewer) warnOfReleasedMoves(changes []*change) {
 
 // editsRisksOfMoves reports whether the pull request edits a consent, or a config that can make a move risky.
 func (r *reviewer) editsRisksOfMoves(changes []*change) bool {
-	for _, key := range append([]string{state.UncleanElection}, plans.InheritedLimits...) {
+	for _, key := range plans.RiskyConfigs {
 		if slices.ContainsFunc(changes, func(c *change) bool { return c.Item == key || c.Key == plans.DefaultKey(key) }) {
 			return true
 		}
