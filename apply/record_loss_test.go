@@ -22,8 +22,8 @@ var orders0 = state.TopicPartition{Topic: "orders"}
 
 func withZooKeeper(o *sandbox.Options) { o.ZooKeeper = true }
 
-// halfMoved returns a lab with ZooKeeper in which a stopped run moves orders-0 from [1 2] to [3 4]. Broker 3 is in sync,
-// and broker 4 copies very slowly.
+// halfMoved returns a lab with ZooKeeper in which a stopped run moves orders-0 from [1 2] to [3 4]. Broker 3 is in
+// sync, and broker 4 copies very slowly.
 func halfMoved(t *testing.T, minISR string) *lab {
 	orders := given.WithOverrides(given.SizedTopic("orders", 30*mb, given.On(1, 2)), state.MinISRConfig, minISR)
 	l := newLabWith(t, withZooKeeper, orders)
@@ -184,4 +184,18 @@ func TestARetriedRepairLeavesAFailedDiskThatTheMetadataHides(t *testing.T) {
 	l.expectDone(l.plan(d))
 	assert.Len(t, l.partition("orders", 0).ISR, 2)
 	assert.NotContains(t, l.partition("orders", 0).Replicas, state.BrokerID(2))
+}
+
+func TestACancelDoesNotCountOnAFailedDiskThatTheMetadataHides(t *testing.T) {
+	t.Parallel()
+	lateLogDirs := func(o *sandbox.Options) { twoDisks(o); o.LateLogDirs = true }
+	l := newLabWith(t, lateLogDirs, given.SizedTopic("orders", 30*mb, given.On(1)))
+	l.mustApply(ordersOn(1, 2))
+	l.applyInterrupted(l.plan(ordersOn(3, 4, 2)))
+	require.NoError(t, l.StopBroker(4))
+	l.passTime(2 * time.Minute)
+	require.NoError(t, l.StopBroker(1))
+	require.NoError(t, l.FailLogDir(2, l.partition("orders", 0).LogDirs.On(2)))
+	require.ElementsMatch(t, given.On(2, 3), l.partition("orders", 0).ISR)
+	assert.Len(t, l.cancel(true).Refused, 1)
 }

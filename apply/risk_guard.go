@@ -19,6 +19,8 @@ import (
 type riskGuard struct {
 	session *session.Session
 	spec    *step.Spec
+	// initial is the cluster before the run, with configs and sizes.
+	initial *state.Snapshot
 	// held has the pending tasks that the last reading has found risky.
 	held map[*step.Task]heldTask
 }
@@ -29,6 +31,10 @@ type heldTask struct {
 }
 
 const riskGate = "keeps_records"
+
+func newRiskGuard(s *session.Session, spec *step.Spec) *riskGuard {
+	return &riskGuard{session: s, spec: spec, initial: spec.Initial.Snapshot, held: map[*step.Task]heldTask{}}
+}
 
 // gate returns the blocker of a pending task, or nil.
 func (g *riskGuard) gate(t *step.Task) *event.Blocker {
@@ -50,7 +56,7 @@ func (g *riskGuard) confirm(tasks []*step.Task) ([]*step.Task, error) {
 			ask[id] = append(ask[id], t.Topic)
 		}
 	}
-	shown := g.session.ReadTopicConfigs(ask, append([]string{state.UncleanElection}, plans.InheritedLimits...))
+	shown := g.session.ReadTopicConfigs(ask, plans.RiskyConfigs)
 	return lists.Filter(tasks, func(t *step.Task) bool {
 		blocker := g.check(t, shown)
 		if blocker == nil {
@@ -83,8 +89,8 @@ func (g *riskGuard) gainersOf(t *step.Task) (gainers []state.BrokerID, copies bo
 	return gainers, copies
 }
 
-// brokersToAsk returns the brokers whose configs decide about a task. A leader often loses its lead because it hangs. So
-// for an election, its configs from the start of the run are enough, unless they are unknown or speak against it.
+// brokersToAsk returns the brokers whose configs decide about a task. A leader often loses its lead because it hangs.
+// So for an election, its configs from the start of the run are enough, unless they are unknown or speak against it.
 func (g *riskGuard) brokersToAsk(t *step.Task) []state.BrokerID {
 	gainers, copies := g.gainersOf(t)
 	if len(gainers) == 0 {
@@ -98,7 +104,7 @@ func (g *riskGuard) brokersToAsk(t *step.Task) []state.BrokerID {
 
 // initialConfigs returns a topic's configs at the start of the run, or nil.
 func (g *riskGuard) initialConfigs(topic string) map[string]state.ConfigValue {
-	return cmp.Or(g.spec.Initial.Topic(topic), &state.Topic{}).Config
+	return cmp.Or(g.initial.Topic(topic), &state.Topic{}).Config
 }
 
 // check returns a blocker if a task has a risk that the plan has not accepted.
@@ -110,22 +116,27 @@ func (g *riskGuard) check(t *step.Task, shown session.TopicConfigs) *event.Block
 				"broker %d does not show its retention", id)
 		}
 		for _, risk := range g.risksOf(t, id, copies, shown) {
-			if !g.spec.Plan.AcceptedRisks.Has(t.Topic, risk) {
-				return event.PartitionBlocker(riskGate, t.Partition(), event.NoBroker,
-					"Plan again: the cluster has changed.", "%s", risk)
+			if !g.hasConsent(t.Topic, risk) {
+				const advice = "Plan again. To see that risk, a plan needs DescribeConfigs on the cluster."
+				return event.PartitionBlocker(riskGate, t.Partition(), event.NoBroker, advice, "%s", risk)
 			}
 		}
 	}
 	return nil
 }
 
+// hasConsent also asks the files, because a plan lists no risk that it could not read.
+func (g *riskGuard) hasConsent(topic string, risk plans.MoveRisk) bool {
+	return g.spec.Plan.AcceptedRisks.Has(topic, risk) || risk.HasConsent(g.spec.Declared, topic)
+}
+
 // risksOf returns the risks of one broker that gets a replica or the lead.
 func (g *riskGuard) risksOf(t *step.Task, id state.BrokerID, copies bool, shown session.TopicConfigs) []plans.MoveRisk {
-	if p := g.spec.Initial.Partition(t.Partition()); p != nil && slices.Contains(p.Short, id) {
+	if p := g.initial.Partition(t.Partition()); p != nil && slices.Contains(p.Short, id) {
 		return []plans.MoveRisk{{Cause: plans.ShortReplica, Broker: id}}
 	}
 	leader, own := g.session.View.Leader(t.Partition()), shown[id][t.Topic].Values
-	onBroker, onLeader := state.ConfigsOn(nil, own), state.ConfigsOn(g.spec.Initial.Broker(leader), g.initialConfigs(t.Topic))
+	onBroker, onLeader := state.ConfigsOn(nil, own), state.ConfigsOn(g.initial.Broker(leader), g.initialConfigs(t.Topic))
 	if fresh := shown[leader][t.Topic].Values; fresh != nil {
 		onLeader = state.ConfigsOn(nil, fresh)
 	}
@@ -133,7 +144,9 @@ func (g *riskGuard) risksOf(t *step.Task, id state.BrokerID, copies bool, shown 
 		return own[r.Config].Source != state.SourceTopic // All replicas get such a value.
 	})
 	if copies && (onBroker.Is(state.UncleanElection, true) || onLeader.Is(state.UncleanElection, true)) {
-		risks = append(risks, plans.UncleanRisk)
+		unclean := plans.UncleanRisk
+		unclean.IsOverride = own[unclean.Config].Source == state.SourceTopic
+		risks = append(risks, unclean)
 	}
 	return risks
 }
@@ -168,8 +181,7 @@ func (g *riskGuard) uncleanElectionsGate(t *step.Task) *event.Blocker {
 
 // wouldExpose reports whether the unclean elections of a task reach a topic whose copies have no consent to them.
 func (g *riskGuard) wouldExpose(t *step.Task, topic string) bool {
-	isDefault := t.Topic == ""
-	isReached := topic == t.Topic || (isDefault && g.initialConfigs(topic)[state.UncleanElection].Source != state.SourceTopic)
-	return isReached && !g.spec.Plan.AcceptedRisks.Has(topic, plans.UncleanRisk) &&
-		!plans.UncleanRisk.HasConsent(g.spec.Declared, topic)
+	setsDefault, inherits := t.Topic == "", g.initialConfigs(topic)[state.UncleanElection].Source != state.SourceTopic
+	isReached := topic == t.Topic || (setsDefault && inherits)
+	return isReached && !g.hasConsent(topic, plans.UncleanRisk)
 }

@@ -87,6 +87,7 @@ var awaitedAtGate = map[string]string{
 	"disk":             "disk space",
 	"foreign_move":     "a running move",
 	"in_sync":          "replicas to catch up",
+	"keeps_records":    "a new plan",
 	"leader":           "a partition to get a leader",
 	"metadata":         "brokers that are behind",
 	"min_isr":          "a partition below its min ISR",

@@ -21,7 +21,8 @@ type ShownConfigs struct {
 	Err    error
 }
 
-// ReadTopicConfigs asks each broker once for some configs of its topics. Unlike ReadConfigs, it keeps the responses apart.
+// ReadTopicConfigs asks each broker once for some configs of its topics. Unlike ReadConfigs, it keeps the responses
+// apart.
 func (s *Session) ReadTopicConfigs(ask map[state.BrokerID][]string, keys []string) TopicConfigs {
 	shown := TopicConfigs{}
 	var readers errgroup.Group
@@ -72,7 +73,8 @@ func (s *Session) unlistedFailures(meta *state.Snapshot) map[state.TopicPartitio
 		return p != nil && b != nil && b.Alive && slices.Contains(p.Replicas, b.ID) && !slices.Contains(p.Offline, b.ID)
 	}
 	const askEvery = 10 * time.Second // Only a restart repairs a log dir.
-	if due := lists.Filter(s.failed.suspects, isUnlisted); len(due) > 0 && s.Clock.Now().Sub(s.failed.askedAt) >= askEvery {
+	due := lists.Filter(s.failed.suspects, isUnlisted)
+	if len(due) > 0 && s.Clock.Now().Sub(s.failed.askedAt) >= askEvery {
 		s.failed.unlisted, s.failed.askedAt = s.Cluster.FailedReplicas(s.ReadCtx, due), s.Clock.Now()
 	}
 	offline := map[state.TopicPartition][]state.BrokerID{}
