@@ -215,3 +215,12 @@ func TestNoHandoverMakesAReceiverRisky(t *testing.T) {
 		assert.False(t, a.Handover)
 	}
 }
+
+func TestTheLineThatEndsARiskWorksOnOldKafkaWhileABrokerIsDown(t *testing.T) {
+	live := given.Down(uncleanCluster(topic("a", given.On(1, 2)), topic("b", given.On(2, 4))), 4)
+	live.MetadataVersion--
+	line := diagnostic(t, planOf(draining1(), live), plans.AwaitsConsent).Remedies[0].Declare
+	assert.Contains(t, line, `"log.retention.ms" = "-1"`)
+	declared := map[string]string{state.UncleanElection: "false", state.RetentionMsDefault: "-1"}
+	noErrors(t, planOf(withDefaultsBlock(draining1(), declared, nil), live))
+}

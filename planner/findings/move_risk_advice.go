@@ -33,7 +33,8 @@ func (a riskAdvice) explain(list RiskyPartitions) string {
 	return joinSentences(
 		sentenceIf(has(plans.UncleanElections),
 			"Without unclean elections, an offline partition waits until a replica in sync returns."),
-		sentenceIf(slices.ContainsFunc(list, riskyPartition.IsLimit), "With a higher limit, disks grow."),
+		sentenceIf(slices.ContainsFunc(list, riskyPartition.IsLimit) || a.retentionForOldKafka() == "-1",
+			"With a higher limit, disks grow."),
 		sentenceIf(slices.ContainsFunc(list, isPolicy), "Give each topic its own cleanup.policy to end that risk."),
 		sentenceIf(has(plans.UnknownDefaults), "Plan again once that broker responds."),
 		sentenceIf(has(plans.ShortReplica), "`ballast status` says how to refill such a replica."))
@@ -86,9 +87,8 @@ func (a riskAdvice) safeValue(r plans.MoveRisk) string {
 
 // toSetDefaults returns the remedy that gives all brokers the defaults of some topic configs.
 func (a riskAdvice) toSetDefaults(defaults map[string]string, targets []string) diag.Remedy {
-	if _, isAtRisk := a.live.RetentionAtRisk(); isAtRisk && defaults[state.RetentionMs] == "" {
-		agreed, _ := state.NewInheritance(a.live).Inherited(state.RetentionMs)
-		defaults[state.RetentionMs] = cmp.Or(agreed.Value, a.safeValue(plans.MoveRisk{Config: state.RetentionMs}))
+	if retention := a.retentionForOldKafka(); retention != "" && defaults[state.RetentionMs] == "" {
+		defaults[state.RetentionMs] = retention
 		targets = append(targets, plans.DefaultKey(state.RetentionMs).Target())
 	}
 	declared, missing := cmp.Or(a.config.ValueBlock(defaultsEntity), &config.ValueBlock{}).Values, map[string]string{}
@@ -105,6 +105,21 @@ func (a riskAdvice) toSetDefaults(defaults map[string]string, targets []string) 
 	}
 	r := declaringDefaults(diag.Remedy{Purpose: "To end the risk"}, a.config, a.live, missing)
 	return a.withRepeatedRun(r, targets...)
+}
+
+// retentionForOldKafka returns the retention that must accompany any other default, or "" if none is needed. See
+// state.Snapshot.MayForgetRetention.
+func (a riskAdvice) retentionForOldKafka() string {
+	keepsAll := a.safeValue(plans.MoveRisk{Config: state.RetentionMs})
+	mayReturn := func(id state.BrokerID) bool { return !a.config.DeclaredBroker(id).Dead }
+	if slices.ContainsFunc(a.live.DownBrokersAtRisk(), mayReturn) {
+		return keepsAll
+	}
+	if _, isAtRisk := a.live.RetentionAtRisk(); !isAtRisk {
+		return ""
+	}
+	agreed, _ := state.NewInheritance(a.live).Inherited(state.RetentionMs)
+	return cmp.Or(agreed.Value, keepsAll)
 }
 
 // toTurnOffOverrides returns the remedies for the topics that allow unclean elections themselves.
