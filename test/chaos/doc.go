@@ -8,7 +8,8 @@
 // every partition must keep a replica in sync. Only a blackout spares none: see blackout_test.go.
 //
 // On Kafka 4, every third seed has one controller instead of three, and only cuts a broker from it. With
-// FAULTS=cut-broker, all seeds do. With FAULTS=blackout, all seeds draw only that.
+// FAULTS=cut-broker, all seeds do. With FAULTS=blackout, fail-log-dir or last-copy, all seeds draw only that.
+// A seed's brokers have two log dirs if fail-log-dir is still to be drawn.
 //
 // The checker shares no code with the product: it sees ballast's output and exit codes, and reads the cluster
 // with franz-go.

@@ -111,7 +111,7 @@ func (e *editor) draw(edits []edit, before request) (after request, description 
 // pickTopic returns a topic that has records and several replicas.
 func (e *editor) pickTopic(r request) (string, topicRequest) {
 	names := slices.DeleteFunc(r.topicNames(), func(name string) bool {
-		return strings.HasPrefix(name, bulkPrefix) || name == single.topic
+		return strings.HasPrefix(name, bulkPrefix) || strings.HasPrefix(name, lastCopyPrefix) || name == single.topic
 	})
 	name := pick(e.random, names)
 	return name, r.topics[name]
@@ -259,7 +259,8 @@ func drawRound(edits *editor, faults *deck, random *rand.Rand, before request) r
 		probe:      pick(random, []string{"status", "check", "drift", "plan"}),
 		leavesWork: chance(random, 0.3),
 	}
-	r.awaitsCopies = chance(random, 0.7) || len(r.faults) > 1 || r.has(faultsOfCopies...) || r.has(oldList, cutBroker)
+	r.awaitsCopies = chance(random, 0.7) || len(r.faults) > 1 || r.has(faultsOfCopies...) ||
+		r.has(oldList, cutBroker, failLogDir)
 	addEdit := func(choices []edit) {
 		var description string
 		r.request, description = edits.draw(choices, r.request)
@@ -269,8 +270,8 @@ func drawRound(edits *editor, faults *deck, random *rand.Rand, before request) r
 		addEdit([]edit{(*editor).moveSingle})
 		return r
 	}
-	if r.has(blackout) {
-		return r // It makes its own edits.
+	if r.has(blackout, lastCopy) {
+		return r // They make their own edits.
 	}
 	if r.has(lowRate) {
 		addEdit([]edit{(*editor).raiseFactor})
@@ -292,9 +293,9 @@ type deck struct {
 }
 
 // newDeck returns a deck that first deals the kinds in a list such as "pause,cancel", and then all kinds.
-// For cutBroker or blackout alone, the deck deals nothing else.
+// For cutBroker or one of faultsOfRecords alone, the deck deals nothing else.
 func newDeck(first string) (*deck, error) {
-	if kind := faultKind(first); kind == cutBroker || kind == blackout {
+	if kind := faultKind(first); kind == cutBroker || slices.Contains(faultsOfRecords, kind) {
 		return newDeckOf(kind), nil
 	}
 	d := &deck{kinds: allFaults}
@@ -326,6 +327,11 @@ func (d *deck) draw(random *rand.Rand, count int) []faultKind {
 		slices.Reverse(hand) // A shutdown takes long, so a fault after it would act on an outdated observation.
 	}
 	return hand
+}
+
+// stillDeals reports whether a kind is among those that happen before any is repeated.
+func (d *deck) stillDeals(kind faultKind) bool {
+	return slices.Contains(d.left, kind) || (len(d.left) == 0 && slices.Contains(d.kinds, kind))
 }
 
 // discard notes that a kind has happened.

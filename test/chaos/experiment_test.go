@@ -82,6 +82,13 @@ func (tr *experiment) startCluster() {
 	if tr.cutsBrokers() {
 		options.Controllers, options.LateBrokers = 1, true
 	}
+	if !options.SurvivesFailedLogDir() {
+		tr.deck.exclude(failLogDir)
+		require.NotEmpty(tr, tr.deck.kinds, "%s needs ZooKeeper, or Kafka 3.7 or later", failLogDir)
+	}
+	if tr.deck.stillDeals(failLogDir) { // The other seeds test brokers with one log dir.
+		options.LogDirs = 2
+	}
 	tr.cluster = realkafka.Start(tr.t, options)
 	tr.t.Cleanup(func() {
 		if !tr.t.Failed() {

@@ -42,6 +42,8 @@ const (
 	oldList          faultKind = "old-list"
 	lowRate          faultKind = "low-rate"
 	blackout         faultKind = "blackout"
+	failLogDir       faultKind = "fail-log-dir"
+	lastCopy         faultKind = "last-copy"
 	// cutBroker needs a cluster with one controller. So it has seeds of its own, and is not in allFaults.
 	cutBroker faultKind = "cut-broker"
 )
@@ -51,15 +53,17 @@ var (
 	// excuse a wrong reaction. Their rounds have one copy, which outlasts reactionTime.
 	loneFaults = []faultKind{lowerRate, raiseRate, removeThrottle, restoreMinISR}
 	// unpairedFaults also has lowRate, whose copies end under lowThrottle. Another fault would excuse their slow writes.
-	// And it has blackout, beside which Kafka itself would lose records.
-	unpairedFaults = slices.Concat(loneFaults, []faultKind{lowRate, blackout})
+	// And it has faultsOfRecords.
+	unpairedFaults = slices.Concat(loneFaults, faultsOfRecords, []faultKind{lowRate})
+	// faultsOfRecords put records at risk. Beside another fault, Kafka itself could lose them.
+	faultsOfRecords = []faultKind{blackout, failLogDir, lastCopy}
 	// faultsOfCopies mean nothing without a running copy.
 	faultsOfCopies = slices.Concat(loneFaults, []faultKind{extendList, foreignCancel, pauseRun, cancelRun, secondRun})
 
 	allFaults = slices.Concat(faultsOfCopies, []faultKind{
 		savedPlan, oldList, lowRate, foreignMove, killBallast, interruptBallast, busyProcessors,
-		killBroker, killTwoBrokers, restartBroker, freezeBroker, freezeTwoBrokers, failOver, loseQuorum, blackout,
-	})
+		killBroker, killTwoBrokers, restartBroker, freezeBroker, freezeTwoBrokers, failOver, loseQuorum,
+	}, faultsOfRecords)
 )
 
 // incident is the faults of one round.
@@ -81,13 +85,17 @@ type incident struct {
 	frozen            []int32
 	cut               []int32
 	reconnect         func()
+	withFailedDir     []int32
+	restoreDir        func() error
 	killedControllers []int32
 	busyLoops         []*exec.Cmd
 	paused            bool
 }
 
-// victims returns the brokers that are down because of the incident.
-func (in *incident) victims() []int32 { return slices.Concat(in.killed, in.frozen, in.cut) }
+// victims returns the brokers that are down because of the incident, or that must restart to heal it.
+func (in *incident) victims() []int32 {
+	return slices.Concat(in.killed, in.frozen, in.cut, in.withFailedDir)
+}
 
 // isClusterHurt reports whether the incident has a fault that lasts until it is healed.
 func (in *incident) isClusterHurt() bool {
@@ -109,6 +117,8 @@ func (in *incident) inject(kind faultKind) string {
 		return in.freeze(in.drawVictims(2))
 	case cutBroker:
 		return in.cutFromController()
+	case failLogDir:
+		return in.failLogDir()
 	case restartBroker:
 		return in.shutDown(in.drawVictims(1))
 	case failOver:
@@ -141,8 +151,8 @@ func (in *incident) inject(kind faultKind) string {
 		return in.runTwice()
 	case savedPlan, oldList, lowRate:
 		return "" // See startRun.
-	case blackout:
-		return "" // See playBlackout.
+	case blackout, lastCopy:
+		return "" // See playBlackout and playLastCopy.
 	}
 	panic("unknown fault: " + kind)
 }
@@ -360,6 +370,9 @@ func (in *incident) heal() {
 	}
 	if len(in.cut) > 0 {
 		in.healCut()
+	}
+	if len(in.withFailedDir) > 0 {
+		in.healLogDir()
 	}
 	in.onBrokers(in.frozen, in.cluster.Resume)
 	in.onBrokers(in.killedControllers, in.cluster.Restart)

@@ -70,9 +70,15 @@ func (in *incident) isUndisturbed() bool { return in.isAlone && in.stayedCalm() 
 
 // drawCopy returns a running copy of a partition that has records.
 func (in *incident) drawCopy() (_ replica, found bool) {
+	return in.drawCopyWhere(func(replica) bool { return true })
+}
+
+func (in *incident) drawCopyWhere(test func(replica) bool) (_ replica, found bool) {
 	for _, p := range shuffled(in.random, in.seen.partitions) {
-		if receivers := without(p.adding, p.isr); len(receivers) > 0 && hasTraffic(p.partitionID) {
-			return replica{p.partitionID, receivers[0]}, true
+		for _, receiver := range without(p.adding, p.isr) {
+			if r := (replica{p.partitionID, receiver}); hasTraffic(p.partitionID) && test(r) {
+				return r, true
+			}
 		}
 	}
 	return replica{}, false

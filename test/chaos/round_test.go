@@ -31,6 +31,10 @@ func (tr *experiment) play(r round, random *rand.Rand) {
 		tr.playBlackout(random)
 		return
 	}
+	if r.has(lastCopy) {
+		tr.playLastCopy(random)
+		return
+	}
 	if r.has(unpairedFaults...) || r.has(oldList) {
 		tr.settle()
 	}
@@ -53,6 +57,9 @@ func (tr *experiment) play(r round, random *rand.Rand) {
 	in := &incident{experiment: tr, random: random, run: first, isAlone: wasSettled && len(r.faults) == 1}
 	in.earlierRequest, in.wasSettled = earlierRequest, wasSettled
 	injected := in.unfold(r)
+	if r.has(failLogDir) {
+		in.hurry()
+	}
 	run := in.run
 	for run.runsFor(5 * time.Second) {
 		tr.restartBrokenBrokers()
@@ -97,6 +104,8 @@ func (tr *experiment) play(r round, random *rand.Rand) {
 func (tr *experiment) startRun(r round) *command {
 	switch {
 	case r.has(loneFaults...):
+		return tr.start(tr.applyArguments() + " -throttle " + slowThrottle)
+	case r.has(failLogDir): // The copy must last until Kafka has noticed.
 		return tr.start(tr.applyArguments() + " -throttle " + slowThrottle)
 	case r.has(lowRate):
 		tr.noteFault(lowRate, "chose a throttle of "+lowThrottle, true)

@@ -1,6 +1,7 @@
 package realkafka
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -22,6 +23,35 @@ func (c *Cluster) ResizeDisk(id state.BrokerID, disk int, size int64) error {
 		return fmt.Errorf("resize disk %d of broker %d: %w: %s", disk, id, err, out)
 	}
 	return nil
+}
+
+// LogDirOf returns the path of the log dir that has a broker's replica. It needs Options.Disks or Options.LogDirs.
+func (c *Cluster) LogDirOf(id state.BrokerID, topic string, partition int32) (string, error) {
+	for _, dir := range diskPaths(c.nodes[id], c.Options) {
+		if _, err := os.Stat(filepath.Join(dir, fmt.Sprintf("%s-%d", topic, partition))); err == nil {
+			return dir, nil
+		}
+	}
+	return "", fmt.Errorf("broker %d has no replica of %s-%d", id, topic, partition)
+}
+
+// FailLogDir puts a file in the place of one of Options.LogDirs. The broker notices that at its next checkpoint, within
+// seconds. Call restore while the broker is stopped: it brings the directory back.
+func FailLogDir(dir string) (restore func() error, err error) {
+	aside := dir + ".failed"
+	if err := os.Rename(dir, aside); err != nil {
+		return nil, err
+	}
+	restore = func() error { return errors.Join(os.Remove(dir), os.Rename(aside, dir)) }
+	return restore, os.WriteFile(dir, nil, 0o644)
+}
+
+// diskPaths returns a broker's log dirs, or nil without Options.Disks and Options.LogDirs.
+func diskPaths(n *node, o Options) (paths []string) {
+	for disk := range max(len(o.Disks), o.LogDirs) {
+		paths = append(paths, diskPath(n.dir, disk))
+	}
+	return paths
 }
 
 func diskPath(nodeDir string, disk int) string {
@@ -51,15 +81,12 @@ func mountDisks(t testing.TB, dir string, o Options) {
 	}
 }
 
-// diskProperties returns the server properties of a broker with Options.Disks. The metadata log is
-// on another file system, so that the broker survives a full disk.
+// diskProperties returns the server properties of a broker with Options.Disks or Options.LogDirs. The
+// metadata log is elsewhere, so that the broker survives a full or failed disk.
 func diskProperties(n *node, o Options) map[string]string {
-	if len(o.Disks) == 0 {
+	paths := diskPaths(n, o)
+	if len(paths) == 0 {
 		return nil
-	}
-	var paths []string
-	for disk := range o.Disks {
-		paths = append(paths, diskPath(n.dir, disk))
 	}
 	return map[string]string{"log.dirs": strings.Join(paths, ","), "metadata.log.dir": n.dir + "/data"}
 }

@@ -44,6 +44,8 @@ type Options struct {
 	Heap string
 	// Disks gives each broker one log dir per entry, on a file system with that many bytes.
 	Disks []int64
+	// LogDirs gives each broker that many log dirs, as plain directories. Unlike Disks, it needs no root.
+	LogDirs int
 	// Links puts each broker behind a link that LimitLinks can slow down. It cannot be combined
 	// with Secure.
 	Links bool
@@ -76,6 +78,12 @@ func (o Options) withDefaults() Options {
 
 // CanHaveLateBrokers reports whether the version of Kafka allows LateBrokers.
 func (o Options) CanHaveLateBrokers() bool { return o.withDefaults().Major() >= 4 }
+
+// SurvivesFailedLogDir reports whether the version of Kafka replaces the leaders of a failed log dir.
+func (o Options) SurvivesFailedLogDir() bool {
+	o = o.withDefaults()
+	return o.ZooKeeper() || o.Version >= "3.7"
+}
 
 // ZooKeeper reports whether the cluster runs with ZooKeeper instead of KRaft.
 func (o Options) ZooKeeper() bool { return strings.HasSuffix(o.Version, withZooKeeper) }
