@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,7 +58,7 @@ func (s *Session) lockAndRead(take func(context.Context, journal.Holder) error, 
 	}
 	s.watchLogin()
 	if s.Recorded, err = s.Journal.Latest(s.ReadCtx); err != nil {
-		return err
+		return cmp.Or(s.StopReason(), err)
 	}
 	s.noteEarlierMoves()
 	return nil
@@ -79,7 +80,10 @@ func (s *Session) waitForLock(take func(context.Context, journal.Holder) error, 
 		}
 		held, isHeld := errors.AsType[*journal.LockedError](err)
 		isOutOfTime := s.Elapsed()+lockPoll > s.LockTimeout
-		if !isHeld || isOutOfTime || s.ReadCtx.Err() != nil {
+		if !isHeld {
+			return cmp.Or(s.StopReason(), err) // A signal is the cause if it has cut the request short.
+		}
+		if isOutOfTime || s.ReadCtx.Err() != nil {
 			return err
 		}
 		// The holder is unknown for a moment while the lock changes hands.
