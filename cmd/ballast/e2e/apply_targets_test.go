@@ -148,9 +148,9 @@ func TestAnOldConsentUndoesAFixByHandOnlyOnPurpose(t *testing.T) {
 	b.commit(keeps("2d"))
 	b.apply(exitDone, "1 config changed")
 	b.setByHand("a", "retention.ms", ninetyDays)
-	b.apply(exitError, "no merged commit asks for that")
+	b.apply(exitError, "somebody has restored since an earlier run")
 	b.job(exitPartWay, "Conflict")
-	b.apply(exitError, "no merged commit asks for that")
+	b.apply(exitError, "somebody has restored since an earlier run")
 	file := b.TempDir() + "/saved.plan"
 	b.ballast(exitDone, "", "plan", "-out", file)
 	code, _, _ := ballast("apply", "-auto-approve", "-config", b.dir, file)

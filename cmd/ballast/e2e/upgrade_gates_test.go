@@ -17,7 +17,7 @@ import (
 func TestAnUpgradeKeepsAClosedGateAndALoweredRate(t *testing.T) {
 	forEachOldJournal(t, "held", func(b *upgraded) {
 		b.run(exitDone, "An outage has held back the moves for broker 5", "status")
-		b.edit("main.hcl", "reclaim_first        = false", "") // The changelog asks for that.
+		b.edit("main.hcl", "reclaim_first        = false", "")                    // The changelog asks for that.
 		b.run(exitDone, "An outage has held back this work", "apply", "-changed") // The drain is an earlier merge.
 		b.run(exitPartWay, "An outage has held back this work", "apply", "-changed")
 		assert.Nil(b, b.box.Snapshot().Topic("search.old"), "the deletion waits no longer")
