@@ -150,7 +150,7 @@ func TestAnOldConsentUndoesAFixByHandOnlyOnPurpose(t *testing.T) {
 	b.setByHand("a", "retention.ms", ninetyDays)
 	b.apply(exitError, "somebody has restored since an earlier run")
 	b.job(exitPartWay, "Conflict")
-	b.apply(exitError, "somebody has restored since an earlier run")
+	b.apply(exitError, "no merged commit asks for that")
 	file := b.TempDir() + "/saved.plan"
 	b.ballast(exitDone, "", "plan", "-out", file)
 	code, _, _ := ballast("apply", "-auto-approve", "-config", b.dir, file)
