@@ -114,7 +114,7 @@ func TestManualHasEveryName(t *testing.T) {
 // TestManualHasEveryCode compares the list of diagnostic codes at the end of the manual with the source code.
 // Run it with -update to rewrite the list.
 func TestManualHasEveryCode(t *testing.T) {
-	found := map[string]bool{hclfile.CodeMisleading: true}
+	found := map[string]bool{hclfile.CodeMisleading: true, CodePolicyUnused: true}
 	for _, code := range diag.HCLCodes {
 		found[code] = true
 	}

@@ -112,7 +112,6 @@ func TestAGlobThatCanMatchNoNameIsAnError(t *testing.T) {
 		"ignore_config":  "topic \"a\" {\nignore_config",
 		"defaults":       "defaults {\nignore_config",
 		"ignore_warning": "ignore_warning \"consent_unused\" {\ntopics",
-		"policy":         "policy \"p\" {\ncondition = true\nerror_message = \"No.\"\ntopics",
 	} {
 		t.Run(name, func(t *testing.T) {
 			assert.Empty(t, load(t, before+" = [\"later.*\", \"a?\"]\n}").Diagnostics)

@@ -74,6 +74,9 @@ func (v *Validation) check(loads []*config.Loaded) {
 			diags = slices.Concat(diags, loaded.Desired.CheckDeclared())
 		}
 		for _, d := range diags {
+			if isVoidGlob := d.Code == config.CodePolicyUnused; isVoidGlob {
+				d.Severity = diag.SeverityError // It is a warning only so that it stops no repair.
+			}
 			found.Add(d)
 			if hasSeveralClusters {
 				clustersOf[d.Key()] = append(clustersOf[d.Key()], v.Loaded.Clusters[i])

@@ -84,3 +84,10 @@ func isOldUnreadFile(d diag.Diagnostic, base, head *Version) bool {
 	isUntouched := base.folders[folder] == head.folders[folder]
 	return d.Code == CodeFileNotRead && isUntouched && slices.ContainsFunc(base.Diagnostics, isSame)
 }
+
+// isNewVoidGlob reports whether a warning is about a policy's new glob that no topic name can match.
+func isNewVoidGlob(d diag.Diagnostic, base, head *Version) bool {
+	isSame := func(other diag.Diagnostic) bool { return other.Summary == d.Summary }
+	return d.Code == config.CodePolicyUnused &&
+		slices.ContainsFunc(head.Diagnostics, isSame) && !slices.ContainsFunc(base.Diagnostics, isSame)
+}

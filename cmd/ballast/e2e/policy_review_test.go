@@ -27,10 +27,12 @@ func TestAReviewChecksAStricterPolicyThatHidesErrors(t *testing.T) {
 	b.reviewOf(exitError, "No.", topicA+policyOf(`can(regex("^b", topic.name))`))
 }
 
-func TestAPolicysVoidGlobIsAnError(t *testing.T) {
+func TestAPolicysVoidGlobFailsOnlyValidateAndTheReviewThatAddsIt(t *testing.T) {
 	void := strings.Replace(policyOf("topic.partitions > 0"), "{", "{\ntopics = [\"*\", \"!a\"]", 1)
 	b := newBranch(t, topicA)
 	b.reviewOf(exitError, "To exempt a topic", topicA+void)
-	b.job(exitError, "can match no name")
-	b.reviewOf(exitDone, "1 to create", topicA+topicC)
+	b.job(exitDone, "")
+	b.ballast(exitDone, "can match no topic", "plan")
+	b.ballast(exitError, "can match no topic", "validate")
+	b.reviewOf(exitDone, "1 to create", topicA+topicC+void)
 }
