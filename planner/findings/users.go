@@ -69,7 +69,7 @@ func UsersOf(t *state.Topic) Users {
 			continue
 		}
 		for group, offset := range p.Offsets.Committed {
-			lags[group] += t.Lag(p, offset)
+			lags[group] += t.Lag(p, offset+p.Offsets.Acknowledged[group])
 		}
 	}
 	if groupsKnown {

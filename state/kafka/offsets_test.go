@@ -250,3 +250,38 @@ func TestCommittedOffsetsAreUnknownIfAPartitionReturnsAnError(t *testing.T) {
 		})
 	}
 }
+
+func TestAShareGroupHasTheLagThatKafkaReports(t *testing.T) {
+	for name, c := range map[string]struct{ lag, wantAfterStart, wantAcknowledged int64 }{
+		"all is acknowledged":  {lag: 0, wantAfterStart: 0},
+		"one record is left":   {lag: 1, wantAfterStart: 400, wantAcknowledged: 399},
+		"nothing is read":      {lag: 400, wantAfterStart: 400},
+		"the log has grown":    {lag: 450, wantAfterStart: 400},
+		"Kafka reports no lag": {lag: -1, wantAfterStart: 400},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ends := rewrite(func(r *kmsg.ListOffsetsResponse) {
+				for _, topic := range r.Topics {
+					for i := range topic.Partitions {
+						topic.Partitions[i].Offset = 1000
+					}
+				}
+			})
+			listed := rewrite(func(r *kmsg.ListGroupsResponse) {
+				r.Groups = []kmsg.ListGroupsResponseGroup{{Group: "g", ProtocolType: "share", GroupType: "share"}}
+			})
+			described := rewrite(func(r *kmsg.DescribeShareGroupOffsetsResponse) {
+				read := []kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{{StartOffset: 600, Lag: c.lag}}
+				r.Groups[0].ErrorCode = 0
+				r.Groups[0].Topics = []kmsg.DescribeShareGroupOffsetsResponseGroupTopic{{Topic: "a", Partitions: read}}
+			})
+			withFaults(t, faults{ends, listed, described}, func(t *testing.T, n networked, client *kafka.Client) {
+				snap := n.Snapshot()
+				require.NoError(t, client.AddOffsets(t.Context(), snap))
+				got := snap.Partition(state.TopicPartition{Topic: "a"}).Offsets
+				assert.Equal(t, c.wantAfterStart, got.Latest-got.Committed["g"])
+				assert.Equal(t, c.wantAcknowledged, got.Acknowledged["g"])
+			})
+		})
+	}
+}

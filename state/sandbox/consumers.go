@@ -25,6 +25,8 @@ type simulatedGroup struct {
 	subscriptions [][]string
 	// sharedTopics are the topics of a share group. Other groups have none.
 	sharedTopics []string
+	// acknowledged is the group's state.Positions.Acknowledged in each partition.
+	acknowledged map[state.TopicPartition]int64
 }
 
 const (
@@ -48,6 +50,9 @@ func (s *Sandbox) loadGroups() {
 		for name, lag := range lagsOf(p) {
 			g := s.ensureSimulatedGroup(name)
 			g.offsets[tp] = offset{offset: max(0, end-lag), epoch: -1}
+			if p.Offsets != nil {
+				g.acknowledged[tp] = p.Offsets.Acknowledged[name]
+			}
 			if isBeingRead := p.ReadRate.BytesPerSecond > 0; isBeingRead {
 				g.lags[tp] = lag // From now on, catchUp keeps the group this far behind the producers.
 			}
@@ -78,10 +83,12 @@ func lagsOf(p *state.Partition) map[string]int64 {
 func (s *Sandbox) ensureSimulatedGroup(name string) *group {
 	if s.groups[name] == nil {
 		s.groups[name] = &group{
-			name:           name,
-			state:          groupEmpty,
-			offsets:        map[state.TopicPartition]offset{},
-			simulatedGroup: simulatedGroup{lags: map[state.TopicPartition]int64{}},
+			name:    name,
+			state:   groupEmpty,
+			offsets: map[state.TopicPartition]offset{},
+			simulatedGroup: simulatedGroup{
+				lags: map[state.TopicPartition]int64{}, acknowledged: map[state.TopicPartition]int64{},
+			},
 		}
 	}
 	return s.groups[name]
@@ -192,6 +199,9 @@ func describeShareGroupOffsets(
 			for _, tp := range lists.Filter(partitions, func(tp state.TopicPartition) bool { return tp.Topic == name }) {
 				item := kmsg.NewDescribeShareGroupOffsetsResponseGroupTopicPartition()
 				item.Partition, item.StartOffset = tp.Partition, g.offsets[tp].offset
+				if p := c.partition(tp.Topic, tp.Partition); p != nil {
+					item.Lag = max(0, c.advanceHighWatermark(p)-item.StartOffset-g.acknowledged[tp])
+				}
 				topic.Partitions = append(topic.Partitions, item)
 			}
 			out.Topics = append(out.Topics, topic)
