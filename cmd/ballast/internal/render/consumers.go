@@ -190,7 +190,7 @@ func describeSpread(s consumers.Spread) string {
 
 // writePresentMembers writes what each member reads.
 func writePresentMembers(t *layout.Writer, g *consumers.Group) {
-	rows := layout.NewTable(layout.Left("member"), layout.Right("now"), layout.Left("reads now").Optional(1))
+	rows := layout.NewTable(memberColumn, layout.Right("now"), layout.Left("reads now").Optional(1))
 	names := memberNames(g, t.Full)
 	n := t.ShownCount(len(g.Members), foldMembers)
 	for _, m := range g.Members[:n] {
@@ -203,7 +203,7 @@ func writePresentMembers(t *layout.Writer, g *consumers.Group) {
 // writeForecastMembers writes what each member reads now, and after the next rebalance.
 func writeForecastMembers(t *layout.Writer, g *consumers.Group, changes []consumers.Change) {
 	rows := layout.NewTable(
-		layout.Left("member"), layout.Right("now"), layout.Right("after"), layout.Right("gains"), layout.Right("loses"),
+		memberColumn, layout.Right("now"), layout.Right("after"), layout.Right("gains"), layout.Right("loses"),
 		layout.Left("reads now").Optional(2), layout.Left("reads after").Optional(1),
 	)
 	names := memberNames(g, t.Full)
@@ -216,19 +216,33 @@ func writeForecastMembers(t *layout.Writer, g *consumers.Group, changes []consum
 	t.Folded("  ", len(changes)-n, "member")
 }
 
-// memberNames maps the id of each member to a name to show. A static member is shown by its instance id.
-// Other ids end in a UUID, which is shortened unless the argument full is true.
+// memberColumn has the results of memberNames. Their length must not hide the partitions.
+var memberColumn = layout.Left("member").Overflowing(0)
+
+// memberNames maps the id of each member to a text that names it, its client and its host. A static member is shown by
+// its instance id. A UUID at the end of an id is shortened unless the argument full is true.
 func memberNames(g *consumers.Group, full bool) map[string]string {
 	names := map[string]string{}
 	for _, m := range g.Members {
-		switch {
-		case m.InstanceID != "":
-			names[m.ID] = quoteIfNeeded(m.InstanceID) + " (static)"
-		case full:
-			names[m.ID] = quoteIfNeeded(m.ID)
-		default:
-			names[m.ID] = quoteIfNeeded(uuidEnd.ReplaceAllString(m.ID, "…"))
+		name := m.ID
+		var remarks []string
+		if m.InstanceID != "" {
+			name, remarks = m.InstanceID, []string{"static"}
+		} else if !full {
+			name = uuidEnd.ReplaceAllString(name, "…")
 		}
+		// Only in a classic group does a member's id begin with its client id.
+		if m.ClientID != "" && !strings.HasPrefix(name+"-", m.ClientID+"-") {
+			remarks = append(remarks, quoteIfNeeded(m.ClientID))
+		}
+		name = quoteIfNeeded(name)
+		if remarks != nil {
+			name += " (" + strings.Join(remarks, ", ") + ")"
+		}
+		if m.Host != "" {
+			name += " on " + quoteIfNeeded(strings.TrimPrefix(m.Host, "/")) // Java prints an address as "/10.0.0.7".
+		}
+		names[m.ID] = name
 	}
 	return names
 }

@@ -46,6 +46,38 @@ func TestMemberNamesAreShortened(t *testing.T) {
 	assert.Equal(t, "app"+uuid, full["app"+uuid])
 }
 
+func TestAMemberIsNamedWithItsClientAndHost(t *testing.T) {
+	for want, m := range map[string]state.GroupMember{
+		"app-01234567… on 10.0.0.7":                {ID: "app-01234567-89ab-cdef-0123-456789abcdef"},
+		"fH_7cO4aQYCFLGCY1xmwlQ (app) on 10.0.0.7": {ID: "fH_7cO4aQYCFLGCY1xmwlQ"},
+		"appcO4aQYCFLGCY1xmwlQa (app) on 10.0.0.7": {ID: "appcO4aQYCFLGCY1xmwlQa"},
+		"one (static, app) on 10.0.0.7":            {ID: "one-1", InstanceID: "one"},
+	} {
+		t.Run(want, func(t *testing.T) {
+			m.ClientID, m.Host = "app", "/10.0.0.7"
+			assert.Equal(t, want, memberNames(&consumers.Group{Members: []state.GroupMember{m}}, false)[m.ID])
+		})
+	}
+}
+
+func TestALongClientIDHidesNoPartitions(t *testing.T) {
+	client := strings.Repeat("c", 70)
+	members := []state.GroupMember{{ID: "m", ClientID: client, Host: "/10.0.0.7", Assigned: parts("orders", 0)}}
+	changes := []consumers.Change{{ID: "m", Before: parts("orders", 0), After: parts("orders", 0, 1)}}
+	for want, forecasts := range map[string][]consumers.Forecast{
+		"1 orders 0": nil, "1 2 0 0 orders 0 orders 0-1": {{Members: changes}},
+	} {
+		for _, width := range []int{0, 80} {
+			t.Run(fmt.Sprint(want, " at ", width), func(t *testing.T) {
+				g := consumers.Group{Now: &consumers.Spread{}, Members: members, Forecasts: forecasts}
+				var out bytes.Buffer
+				require.NoError(t, Consumers(&out, &consumers.Document{Groups: []consumers.Group{g}}, layout.Options{Width: width}))
+				assert.Contains(t, unwrapped(out.String()), "m ("+client+") on 10.0.0.7 "+want)
+			})
+		}
+	}
+}
+
 // No name can act as a control sequence or as markup.
 func TestNamesOfGroupsAndMembersAreInert(t *testing.T) {
 	const evil = "\x1b[31m<b>@all|\n```"
@@ -55,7 +87,7 @@ func TestNamesOfGroupsAndMembersAreInert(t *testing.T) {
 		State:      evil,
 		Assignor:   evil,
 		Now:        &consumers.Spread{},
-		Members:    []state.GroupMember{{ID: evil, ClientID: evil}},
+		Members:    []state.GroupMember{{ID: evil, ClientID: "x" + evil, Host: evil}},
 		Missing:    []string{evil},
 		Unassigned: parts(evil, 0),
 		Notes:      []string{evil},

@@ -20,6 +20,9 @@ type Column struct {
 	Left bool
 	// dropRank is set by Optional. It is 0 for a column that is always shown.
 	dropRank int
+	// overflows and ownWidth are set by Overflowing.
+	overflows bool
+	ownWidth  int
 }
 
 // Left returns a column that is aligned to the left.
@@ -32,6 +35,13 @@ func Right(head string) Column { return Column{Head: head} }
 // first. The rank must be at least 1.
 func (c Column) Optional(rank int) Column {
 	c.dropRank = rank
+	return c
+}
+
+// Overflowing returns a first column whose long cells hide no other column. If the table is too wide, a terminal shows
+// such a cell on a line of its own, above the rest of its row. A cell of up to ownWidth always stays in its row.
+func (c Column) Overflowing(ownWidth int) Column {
+	c.overflows, c.ownWidth = true, ownWidth
 	return c
 }
 
@@ -59,32 +69,43 @@ func AddColumn[T any](t *Table, items []T, c Column, cell func(T) any) {
 	}
 }
 
-// Table writes a table in aligned columns. It hides optional columns that do not fit, and names them below
-// the table. If no column has a Head, it writes no header line.
-func (t *Writer) Table(indent string, table Table) {
-	cells := make([][]string, len(table.Rows))
-	widths := make([]int, len(table.Columns))
-	heads := make([]string, len(table.Columns))
-	for i, c := range table.Columns {
-		heads[i] = c.Head
-		widths[i] = Width(c.Head)
+// format returns the heads, the escaped cells, and the width of each column.
+func (t *Table) format() (heads []string, cells [][]string, widths []int) {
+	for _, c := range t.Columns {
+		heads, widths = append(heads, c.Head), append(widths, Width(c.Head))
 	}
-	for r, row := range table.Rows {
+	cells = make([][]string, len(t.Rows))
+	for r, row := range t.Rows {
 		cells[r] = make([]string, len(row))
 		for i, cell := range row {
 			cells[r][i] = FormatEscaped(phrase.OneLine, "%v", []any{cell})
 			widths[i] = max(widths[i], Width(cells[r][i]))
 		}
 	}
+	return heads, cells, widths
+}
+
+// Table writes a table in aligned columns. It hides optional columns that do not fit, and names them below
+// the table. If no column has a Head, it writes no header line.
+func (t *Writer) Table(indent string, table Table) {
+	heads, cells, widths := table.format()
 	maxWidth := t.LineWidth() - len(indent)
 	if t.Full {
 		maxWidth = math.MaxInt
 	}
-	shown, hidden := fitColumns(table.Columns, widths, maxWidth)
+	fitting := withoutOverflow(table.Columns, cells, widths, maxWidth)
+	shown, hidden := fitColumns(table.Columns, fitting, maxWidth)
+	if isTerminal := t.Width > 0; isTerminal { // In a pipe, each row stays one line, so that grep finds it.
+		widths = fitting
+	}
 	if hasHeads := strings.Join(heads, "") != ""; hasHeads {
 		t.Line("%s%s", indent, t.Paint(Bold, alignCells(heads, table.Columns, widths, shown)))
 	}
 	for _, row := range cells {
+		if Width(row[0]) > widths[0] {
+			t.Line("%s%s", indent, Raw(row[0]))
+			row[0] = ""
+		}
 		lastColumn := shown[len(shown)-1]
 		t.writeRow(indent+alignCells(row, table.Columns, widths, shown), row[lastColumn])
 	}
@@ -96,6 +117,24 @@ func (t *Writer) Table(indent string, table Table) {
 }
 
 const columnGap = "  "
+
+// withoutOverflow returns the widths that the columns have without the cells that overflow. See Column.Overflowing.
+func withoutOverflow(columns []Column, cells [][]string, widths []int, maxWidth int) []int {
+	if len(columns) == 0 || !columns[0].overflows {
+		return widths
+	}
+	room := maxWidth
+	for _, width := range widths[1:] {
+		room -= len(columnGap) + width
+	}
+	first := Width(columns[0].Head)
+	for _, row := range cells {
+		if width := Width(row[0]); width <= max(room, columns[0].ownWidth) {
+			first = max(first, width)
+		}
+	}
+	return append([]int{first}, widths[1:]...)
+}
 
 // alignCells pads the cells of a row to the widths of their columns, and joins them into a line. The argument shown
 // has the indexes of the columns to include.
