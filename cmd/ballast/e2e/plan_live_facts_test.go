@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -249,6 +250,30 @@ func TestShareGroupsAndActiveMembersAreUsers(t *testing.T) {
 			remove()
 		}
 	})
+}
+
+func TestAShareGroupIsBehindOnlyByWhatItHasNotAcknowledged(t *testing.T) {
+	t.Parallel()
+	for lag, isWarned := range map[int64]bool{0: false, 1: true} {
+		t.Run(fmt.Sprint("lag=", lag), func(t *testing.T) {
+			onRemote(t, withJobs(func(_ *state.Snapshot, jobs *state.Topic, p *state.Partition) {
+				jobs.ShareGroups, p.Offsets.Committed = []string{"workers"}, map[string]int64{"workers": 2100}
+				p.Offsets.Acknowledged = map[string]int64{"workers": 1900 - lag}
+			}), func(r *remote) {
+				r.declareOnly(`topic "jobs" {
+					config          = { "retention.ms" = "1m" }
+					allow_data_loss = true
+				}`)
+				file := r.saveSnapshot()
+				checkSchema(t, schemaOf(t, "snapshot"), "the snapshot", read(file))
+				for _, source := range []string{"", " -snapshot " + file} {
+					assert.Regexp(t, fmt.Sprintf(`workers \(share group\) +0 +%d\n`, lag), r.run("topics -topic jobs"+source).out)
+					plan := r.expect(exitDone, "plan"+source).out
+					assert.Equal(t, isWarned, strings.Contains(plan, "unread_records_deleted"), plan)
+				}
+			})
+		})
+	}
 }
 
 func TestADeletionCountsRemoteRecords(t *testing.T) {

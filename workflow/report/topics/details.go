@@ -1,6 +1,8 @@
 package topics
 
 import (
+	"slices"
+
 	"ballast/config"
 	"ballast/state"
 )
@@ -14,6 +16,10 @@ type Details struct {
 	// BrokerValues has the inherited configs on which the brokers disagree. Config has the strictest value of each.
 	BrokerValues map[string][]state.BrokerValue `json:"broker_values,omitempty"`
 	Partitions   []Partition                    `json:"partitions"`
+	// PartialGroups means that some groups or their members could not be read.
+	PartialGroups bool `json:"partial_groups,omitempty"`
+	// PartialLags means that the offsets of some partition are unknown, so that the lags of groups can be too low.
+	PartialLags bool `json:"partial_lags,omitempty"`
 }
 
 // Partition is the state of one partition. Its values come from state.Partition.
@@ -30,6 +36,8 @@ type Partition struct {
 
 func detailsOf(d *config.Desired, s *state.Snapshot, t *state.Topic) *Details {
 	details := &Details{Config: t.Config, BrokerValues: map[string][]state.BrokerValue{}, Partitions: []Partition{}}
+	details.PartialGroups = s.IsUnread(state.GroupParts...)
+	details.PartialLags = slices.ContainsFunc(t.Partitions, func(p state.Partition) bool { return p.Offsets == nil })
 	for key := range t.Config {
 		if values := s.Disagreement(key); values != nil && t.Inherits(key) {
 			details.BrokerValues[key] = values

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize"
+
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -24,7 +26,8 @@ func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 		if len(r.Topics) > 0 {
 			writeTopicsTable(t, rows)
 		}
-		if len(r.Topics) == 1 && r.Topics[0].Details != nil {
+		if describesOneTopic(r) {
+			writeTopicClients(t, r.Topics[0])
 			writeTopicDetails(t, r.Topics[0].Details)
 		}
 		sum := topics.Sum(r.Topics)
@@ -39,10 +42,19 @@ func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 	})
 }
 
+func describesOneTopic(r *topics.Report) bool {
+	return len(r.Topics) == 1 && r.Topics[0].Details != nil
+}
+
 // topicsOrTeamsTable returns the main table of a report, and the notes that belong below it.
 func topicsOrTeamsTable(o layout.Options, r *topics.Report) (rows layout.Table, notes []string) {
 	if r.Teams != nil {
 		return teamTable(r.Teams), nil
+	}
+	if describesOneTopic(r) { // Its clients do not fit into a row, so writeTopicClients lists them.
+		one := r.Topics[0]
+		one.Groups, one.Writers, one.Readers = nil, nil, nil
+		return topicTable(o, []topics.Topic{one})
 	}
 	return topicTable(o, r.Topics)
 }
@@ -67,6 +79,57 @@ func topicTrafficNotes(r *topics.Report, isApproximate bool) []string {
 	}
 	leftOut := CountIfAny("Left out: %s whose traffic is not known for the whole period.", r.Unmeasured, "topic")
 	return NonEmpty(measured, leftOut)
+}
+
+// foldClients limits the writers, the readers and the groups in the description of one topic.
+const foldClients = 40
+
+// writeTopicClients writes the writers, readers and groups of a topic that has Details.
+func writeTopicClients(t *layout.Writer, topic topics.Topic) {
+	var facts []layout.Fact
+	list := func(principals []string) string {
+		return cmp.Or(phrase.Fold(principals, t.ShownCount(len(principals), foldClients), quoteIfNeeded), "none in the ACLs")
+	}
+	if topic.Writers != nil {
+		facts = []layout.Fact{{Label: "Writers", Text: list(topic.Writers)}, {Label: "Readers", Text: list(topic.Readers)}}
+	}
+	if len(topic.Groups) == 0 {
+		groups := "none"
+		if topic.Groups == nil || topic.Details.PartialGroups {
+			groups = "unknown"
+		}
+		t.Facts(append(facts, layout.Fact{Label: "Groups", Text: groups}))
+		return
+	}
+	t.Facts(facts)
+	shown := t.ShownCount(len(topic.Groups), foldClients)
+	t.Table("", groupTable(topic.Groups[:shown], topic.Details))
+	t.Folded("", len(topic.Groups)-shown, "group")
+	t.Blank()
+}
+
+// groupTable lists the groups of one topic. A figure that could not be read is never shown as 0.
+func groupTable(groups []findings.Group, d *topics.Details) layout.Table {
+	rows := layout.NewTable(layout.Left("group").Overflowing(0), layout.Right("members"), layout.Right("records behind"))
+	for _, g := range groups {
+		name, members, lag := quoteIfNeeded(g.Name), humanize.Comma(int64(g.Members)), humanize.Comma(g.Lag)
+		if g.Share {
+			name += " (share group)"
+		}
+		if g.Members == 0 && d.PartialGroups {
+			members = "unknown"
+		}
+		switch {
+		case g.Lag == 0 && d.PartialLags, g.NoOffsets && d.PartialGroups:
+			lag = "unknown"
+		case g.NoOffsets:
+			lag = "no offsets"
+		case d.PartialLags:
+			lag = "at least " + lag
+		}
+		rows.Add(name, members, lag)
+	}
+	return rows
 }
 
 // writeTopicDetails writes the partitions and configs of one topic, and where it is declared.
@@ -118,7 +181,7 @@ func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []
 			layout.AddColumn(&t, list, c, cell)
 		}
 	}
-	add(layout.Left("topic"), always, func(r row) any { return quoteIfNeeded(r.Name) })
+	add(layout.Left("topic").Overflowing(o.LineWidth()/2), always, func(r row) any { return quoteIfNeeded(r.Name) })
 	add(layout.Left("team").Optional(1),
 		func(r row) bool { return r.Team != "" },
 		func(r row) any { return quoteIfNeeded(r.Team) })
