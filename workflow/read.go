@@ -1,12 +1,14 @@
 package workflow
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"strings"
 
 	"ballast/config"
 	"ballast/internal/phrase"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/workflow/report/status"
 	"ballast/workflow/report/topics"
@@ -59,6 +61,12 @@ func ReadState(ctx context.Context, o Options) (*config.Loaded, *state.Snapshot,
 func Topics(ctx context.Context, o Options, filter topics.Options) (*topics.Report, error) {
 	ws := newWorkspace(o)
 	defer ws.close()
+	if filter.Principal != "" {
+		ws.scope = plans.Only() // An error in a team's folder or in one block does not stop the report, which names it.
+		if !filter.Idle {
+			ws.Options.Traffic = cmp.Or(o.Traffic, NoTraffic) // Access does not depend on traffic, which is slow to measure.
+		}
+	}
 	// readFullState loads the configuration into ws.Loaded before it calls this function.
 	ws.wantsTopic = func(t *state.Topic) bool { return filter.Needs(ws.Loaded.Desired, t) }
 	snap, err := ws.readFullState(ctx)

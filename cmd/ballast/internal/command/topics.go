@@ -3,6 +3,7 @@ package command
 import (
 	"fmt"
 	"math"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -19,13 +20,15 @@ func topicsCommand() *cli.Command {
 		Description: "It lists the consumer groups with committed offsets, " +
 			"and the principals that ACLs allow to write or read.\n\n" +
 			"Examples:\n" +
-			"  ballast topics -topic orders prod\tits partitions and configs\n" +
+			"  ballast topics -topic orders prod\tits clients, lags and configs\n" +
+			"  ballast topics -principal User:app prod\twhat can it do, and why?\n" +
 			"  ballast topics -topic 'orders.*' prod\twho uses these topics?\n" +
 			"  ballast topics -broker 4 prod\twhat is on this broker?\n" +
 			"  ballast topics -by team prod\twhich team stores most?\n" +
 			"  ballast topics -idle prod\twhich topics had no traffic for a day?",
 		Flags: clusterFlags(
 			listFlag("topic", "list only topics that match `GLOB` (repeatable)"),
+			stringFlag("principal", "show the access, login and quotas of principal `NAME`"),
 			stringFlag("team", "list only the topics of team `NAME`"),
 			&cli.IntSliceFlag{
 				Name:    "broker",
@@ -52,13 +55,21 @@ func runTopics(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	principal := c.String("principal")
+	if principal != "" && c.String("by") != "" {
+		return fail("-principal cannot be used with -by", "For the topics of one team, use -team.")
+	}
+	if principal != "" && !strings.Contains(principal, ":") {
+		principal = "User:" + principal // The table of topics shows principals without this type.
+	}
 	r, err := workflow.Topics(c.Context, optionsOf(c, pathArgument(c)), topics.Options{
-		Tool:    toolName(),
-		Globs:   c.StringSlice("topic"),
-		Team:    c.String("team"),
-		Brokers: brokers,
-		Idle:    c.Bool("idle"),
-		ByTeam:  c.String("by") != "", // The flag accepts only the value "team".
+		Tool:      toolName(),
+		Principal: principal,
+		Globs:     c.StringSlice("topic"),
+		Team:      c.String("team"),
+		Brokers:   brokers,
+		Idle:      c.Bool("idle"),
+		ByTeam:    c.String("by") != "", // The flag accepts only the value "team".
 	})
 	if err != nil {
 		return err

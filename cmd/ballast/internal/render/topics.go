@@ -19,9 +19,13 @@ import (
 	"ballast/workflow/report/topics"
 )
 
-// Topics writes the result of `ballast topics`: the topics of a cluster, or their totals by team.
+// Topics writes the result of `ballast topics`: the topics of a cluster, their totals by team, or one principal.
 func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
+		if r.Principal != nil {
+			writePrincipal(t, r)
+			return
+		}
 		rows, tableNotes := topicsOrTeamsTable(o, r)
 		if len(r.Topics) > 0 {
 			writeTopicsTable(t, rows)
