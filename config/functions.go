@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2/ext/tryfunc"
 	"github.com/zclconf/go-cty/cty"
+	"github.com/zclconf/go-cty/cty/convert"
 	"github.com/zclconf/go-cty/cty/function"
 	"github.com/zclconf/go-cty/cty/function/stdlib"
 
@@ -269,20 +270,22 @@ func withCheckOnce(f function.Function, check func([]cty.Value) error) function.
 	})
 }
 
-// lookup is the language's function lookup(MAP, KEY, DEFAULT). Unlike stdlib.LookupFunc, it returns a known element of
-// a map whose other elements are unknown.
+// lookup is the language's function lookup(MAP, KEY, DEFAULT). Unlike that of stdlib.LookupFunc, its result stays
+// known if other elements of the map are unknown.
 //
-// A policy needs that when it is checked without a cluster. In topic.config, only the values that the files state are
-// then known, and lookup(topic.config, "retention.ms", "") must still find such a value.
+// A policy needs that when it is checked without a cluster, or while some defaults are unread. Only some values of
+// topic.config are known then, and a condition on another key must still get its verdict.
 var lookup = function.New(&function.Spec{
 	Params: stdlib.LookupFunc.Params(),
 	Type:   stdlib.LookupFunc.ReturnTypeForValues,
-	Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
+	Impl: func(args []cty.Value, result cty.Type) (cty.Value, error) {
 		elements, key := args[0], args[1]
-		isKnownKeyOfMap := elements.Type().IsMapType() && elements.HasIndex(key).RawEquals(cty.True)
-		if isKnownKeyOfMap {
+		switch {
+		case !elements.Type().IsMapType():
+			return stdlib.LookupFunc.Call(args)
+		case elements.HasIndex(key).True():
 			return elements.Index(key), nil
 		}
-		return stdlib.LookupFunc.Call(args)
+		return convert.Convert(args[2], result)
 	},
 })

@@ -114,6 +114,8 @@ var refusedEdits = map[string]string{
 		policyOf(`lookup(topic.config, "retention.ms", "604800000") == "604800000"`),
 	"inherit a default": declaring("new", "partitions = 1\nreplication_factor = 3") +
 		policyOf(`lookup(topic.config, "segment.ms", "") != "604800000"`),
+	"omit a config": declaring("new", "partitions = 1\nreplication_factor = 3") +
+		policyOf(`lookup(topic.config, "confluent.value.schema.validation", "false") == "true"`),
 	"revoke a topic":     `principal "User:app" { groups = ["app"] }` + forbidding("plan", "revoked_access_in_use"),
 	"revoke a group":     `principal "User:app" { reads = ["read"] }` + forbidding("plan", "revoked_access_in_use"),
 	"revoke a wildcard":  `principal "User:any" {}` + forbidding("plan", "revoked_access_in_use"),
