@@ -66,13 +66,12 @@ func planInput(p *plans.Plan, totals config.PolicyPlan, assumed []config.Missing
 	return in
 }
 
-// addMissingFacts completes the input of a topic's policies. The argument assumed comes from assumedRisks.
-func addMissingFacts(
-	in *config.PolicyInput, c *clusterModel, t *topicModel, p *plans.Plan, assumed []config.MissingFact,
-) {
+// addMissingFacts completes the input of a topic's policies. The argument after is the topic after the plan, or nil.
+func addMissingFacts(in *config.PolicyInput, c *clusterModel, t *topicModel, after *state.Topic, p *plans.Plan) {
 	change := cmp.Or(t.change, &plans.Change{})
 	isDeletion := change.Action == plans.Delete
-	in.Missing = slices.Concat(assumed, unreadOfTopic(c, t.live), unreadDefaults(c, t, in.Topic.Config))
+	in.Missing = slices.Concat(in.Missing,
+		unreadConfigs(t.live), unknownRacks(c, cmp.Or(after, t.live)), unreadDefaults(c, t, in.Topic.Config))
 	if p.WaitsForFacts(false) && copiesUnknownSize(*change) {
 		in.Missing = append(in.Missing, unknownValues(whySizeIsUnknown, "change.bytes")...)
 	}
@@ -97,22 +96,24 @@ func copiesUnknownSize(c plans.Change) bool {
 	})
 }
 
-// unreadOfTopic returns the values that are unknown for an existing topic, whatever the plan does. live can be nil.
-func unreadOfTopic(c *clusterModel, live *state.Topic) (missing []config.MissingFact) {
-	if live == nil {
+// unreadConfigs returns the values that are unknown if a topic's configs are unread. live is nil for a new topic.
+func unreadConfigs(live *state.Topic) []config.MissingFact {
+	if live == nil || live.Config != nil {
 		return nil
 	}
-	if live.Config == nil {
-		missing = unknownValues("The topic's configs are unknown.",
-			"topic.config", "topic.min_insync_replicas", "change.config_before")
-	}
+	return unknownValues("The topic's configs are unknown.",
+		"topic.config", "topic.min_insync_replicas", "change.config_before")
+}
+
+// unknownRacks returns the value that is unknown if the topic that policies see has a replica in an unknown rack.
+func unknownRacks(c *clusterModel, shown *state.Topic) []config.MissingFact {
 	for i := range c.brokers {
-		if b := &c.brokers[i]; !b.Alive && b.Rack == "" && len(c.racks) > 0 && live.HasReplicasOn(b.ID) {
+		if b := &c.brokers[i]; !b.Alive && b.Rack == "" && len(c.racks) > 0 && orEmpty(shown).HasReplicasOn(b.ID) {
 			why := fmt.Sprintf("Broker %d is down, and no block declares its rack.", b.ID)
-			return append(missing, unknownValues(why, "topic.replicas_per_rack")...)
+			return unknownValues(why, "topic.replicas_per_rack")
 		}
 	}
-	return missing
+	return nil
 }
 
 // unreadDefaults returns the configs that a topic begins to inherit, if they are unknown because a running broker has

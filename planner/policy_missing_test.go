@@ -385,3 +385,24 @@ func TestTheRackOfABrokerThatIsDownIsUnknownToPolicies(t *testing.T) {
 	assert.Contains(t, policyFailures(planOf(loadHCL(t, hcl), s).Diagnostics), "Broker 3 is down")
 	noErrors(t, planOf(loadHCL(t, hcl+`broker "3" { rack = "a" }`), s))
 }
+
+func TestAnUnknownRackHoldsOnlyTheEditsThatDependOnIt(t *testing.T) {
+	const longer = `config = { "retention.ms" = "30d" }`
+	for name, test := range map[string]struct {
+		hcl    string
+		isHeld bool
+	}{
+		"a config":              {declaring("t", longer), false},
+		"a config and a repair": {declaring("t", longer) + `broker "3" { dead = true }`, false},
+		"more partitions":       {declaring("t", "partitions = 4"), true},
+		"a move":                {declaring("t", "replicas {\nbrokers = [1, 3, 4]\nrack_spread = \"none\"\n}"), true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := given.Down(given.Cluster(4, 3, given.WithSize(topic("t", given.On(1, 3), given.On(1, 2)), 1e6)), 3)
+			s.Broker(3).Rack = ""
+			require.NotEmpty(t, planOf(loadHCL(t, test.hcl), s).Steps)
+			p := planOf(loadHCL(t, test.hcl+policyOf(`length(topic.replicas_per_rack) >= 2`)), s)
+			assert.Equal(t, test.isHeld, p.Errored, "%s", codes(p))
+		})
+	}
+}
