@@ -112,10 +112,12 @@ func TestAGlobThatCanMatchNoNameIsAnError(t *testing.T) {
 		"ignore_config":  "topic \"a\" {\nignore_config",
 		"defaults":       "defaults {\nignore_config",
 		"ignore_warning": "ignore_warning \"consent_unused\" {\ntopics",
+		"team":           "team \"a\" {\ntopics",
+		"named defaults": "defaults \"a\" {\ntopics",
 	} {
 		t.Run(name, func(t *testing.T) {
 			assert.Empty(t, load(t, before+" = [\"later.*\", \"a?\"]\n}").Diagnostics)
-			for _, glob := range []string{`"a.*, b.*"`, `"a.* "`, `"^a$"`, `"!a"`, `"[ab]"`} {
+			for _, glob := range []string{`"a.*, b.*"`, `"a.* "`, `"^a$"`, `"!a"`, `"[ab]"`, `"."`, `".."`} {
 				dir := write(t, "main.hcl", before+" = ["+glob+"]\n}")
 				l := Load(dir, Options{})
 				assert.True(t, diag.HasErrors(l.Diagnostics), glob)
