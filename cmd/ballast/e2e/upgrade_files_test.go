@@ -99,6 +99,13 @@ func TestAPlanOfAnEarlierRevisionIsShownWholeUnlessItWasEdited(t *testing.T) {
 	_, out = show(withFormerField, "-json")
 	assert.Equal(t, withFormerField, out)
 
+	covered = "{\"note\":\"<a\u200b\\u2028\\u0007é\"," + covered[1:]
+	withInvisible := fmt.Sprintf("%s\"sha256:%x\"}\n", covered, sha256.Sum256([]byte(covered)))
+	_, printed := show(withInvisible, "-json")
+	require.Contains(t, printed, `\u200b`)
+	_, out = show(printed, "-json")
+	assert.Equal(t, printed, out, "the escapes of -json are no edit")
+
 	for name, edited := range map[string]string{
 		"a value":            strings.Replace(saved, `"tool":"`, `"tool":"x`, 1),
 		"after the checksum": strings.TrimSuffix(saved, "}") + `,"tool":"x"}`,
