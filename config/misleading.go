@@ -111,5 +111,5 @@ func (m *misleading) checkCSVHeader(args []cty.Value) error {
 	return nil
 }
 
-// misleadingError is the error of a converter whose result is valid with Options.Lenient.
+// misleadingError is the error for a value that is valid with Options.Lenient.
 type misleadingError struct{ error }

@@ -128,6 +128,12 @@ func TestAGlobThatCanMatchNoNameIsAnError(t *testing.T) {
 	}
 }
 
+func TestAKeyTwiceInAVariableIsNoErrorOfItsType(t *testing.T) {
+	text := printed(t, load(t, `variable "x" { default = { a = 1, a = 2 } }`))
+	assert.Contains(t, text, `The key "a" is at`)
+	assert.NotContains(t, text, "must have type")
+}
+
 func TestAFileThatAnEditorHasRenamedIsNamed(t *testing.T) {
 	for _, name := range []string{"new.hcl.txt", "new.HCL.TXT", "new.Hcl"} {
 		l := Load(write(t, "main.hcl", "", name, `topic "a" {}`), Options{})

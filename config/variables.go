@@ -420,6 +420,9 @@ func (l *loader) unconvertedValue(v *variable, in *input, defaultValue cty.Value
 // shown for a sensitive variable, because it could quote the secret.
 func (v *variable) invalidInput(in *input, wanted cty.Type, cause error, at hcl.Range) diag.Diagnostic {
 	detail := fmt.Sprintf("The value from %s must have type %s", in.origin, typeexpr.TypeString(wanted))
+	if errors.As(cause, new(misleadingError)) {
+		detail = fmt.Sprintf("The value from %s has a key twice", in.origin)
+	}
 	if cause != nil && !v.sensitive {
 		detail += ": " + cause.Error()
 	}
@@ -462,7 +465,10 @@ func (l *loader) parseValue(name, text string) (cty.Value, error) {
 
 // constantValue evaluates an expression that must not use variables or functions.
 func (l *loader) constantValue(e hclsyntax.Expression) (cty.Value, error) {
-	value, diags, _ := l.evaluateChecked(e, nil)
+	value, diags, isMisleading := l.evaluateChecked(e, nil)
+	if isMisleading {
+		return cty.DynamicVal, misleadingError{errors.New(diags[0].Detail)}
+	}
 	if diags.HasErrors() {
 		return cty.DynamicVal, errors.New(diags[0].Detail)
 	}

@@ -33,7 +33,7 @@ func TestADoubtfulPasswordIsMissingAndIsNotRepeated(t *testing.T) {
 		`{"a.1": "secret"} {}`:               "not a JSON object",
 		`{"a.2": "secret"}`:                  "lacks it",
 		`{"A.1": "secret"}`:                  "lacks it",
-		`{"a.1": "secret", "a.1": "secret"}`: "more than once",
+		`{"a.1": "secret", "a.1": "secret"}`: "as entries 1 and 2",
 		`{"a.1": ["secret"]}`:                "not a string",
 		"{\"a.1\": \"secret\xff\"}":          "not a string in UTF-8",
 		`{"a.1": "secret\ud800"}`:            "not a string in UTF-8",
