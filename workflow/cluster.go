@@ -51,8 +51,17 @@ func (c *Cluster) String() string { return c.ws.describeCluster() }
 // HasLocalJournal reports whether the journal is a file, which other machines do not share.
 func (c *Cluster) HasLocalJournal() bool { return c.ws.topicLog == nil }
 
-// PrepareCancel makes the error of an unavailable journal say how to cancel without it.
-func (c *Cluster) PrepareCancel() { c.ws.isCancelling = true }
+// PrepareCancel requires a controller, and keeps the cancel from waiting for a new journal. It also makes the error of
+// an unavailable journal say how to cancel without it.
+func (c *Cluster) PrepareCancel(ctx context.Context) error {
+	c.ws.isCancelling = true
+	if err := c.RequireController(ctx); err != nil {
+		return err
+	}
+	err := c.ws.bypassLateJournal(ctx)
+	c.Journal = c.ws.Journal
+	return err
+}
 
 // PrepareStatusRead shortens the time that all later reads of c.Client wait for the controller, because a status can
 // be reported without a controller. It returns what status.Read needs to report on the cluster.

@@ -48,10 +48,29 @@ func (ws *workspace) chooseJournal(ctx context.Context) (journalChoice, error) {
 		}
 	}
 	if whyNeeded != "" {
-		const format = "Warning: this run uses the local journal in %s, because it %s. Other machines do not share it."
-		ws.Options.Reporter.Notice(fmt.Sprintf(format, phrase.Quote(ws.localJournalDir()), whyNeeded))
+		ws.warnOfLocalJournal("it " + whyNeeded)
 	}
 	return journalChoice{isLocal: whyNeeded != "", former: former}, nil
+}
+
+// bypassLateJournal lets an urgent command use the local journal if the topic does not exist, and no broker would show
+// a new one. No other run can be using a topic that no broker shows.
+func (ws *workspace) bypassLateJournal(ctx context.Context) error {
+	if ws.topicLog == nil {
+		return nil
+	}
+	exists, err := ws.Client.HasTopic(ctx, ws.topicLog.Topic())
+	if exists || err != nil || ws.Client.AwaitBarrier(ctx, urgentCatchUpTimeout) {
+		return nil // Taking the lock reports such an error, with advice.
+	}
+	ws.warnOfLocalJournal("no broker would show a new topic in time")
+	ws.journalChoice = &journalChoice{isLocal: true}
+	return ws.openLocalJournal(ws.localJournalDir())
+}
+
+func (ws *workspace) warnOfLocalJournal(why string) {
+	const format = "Warning: this run uses the local journal in %s, because %s. Other machines do not share it."
+	ws.Options.Reporter.Notice(fmt.Sprintf(format, phrase.Quote(ws.localJournalDir()), why))
 }
 
 // readFormerJournal returns the content of the local journal, or nil. whyNeeded is "" if the topic can replace it.

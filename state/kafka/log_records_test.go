@@ -243,7 +243,7 @@ func TestARecordFollowsOnlyWhatWasReadUnderTheLock(t *testing.T) {
 		require.NoError(lab, errors.Join(first.Append(ctx, []byte("b")), first.Close(), next.Lock(ctx, nil)))
 		require.Error(lab, next.Append(ctx, []byte("c")), "it has replaced a record that it has not read")
 		lab.expectRecords(next, "a", "b")
-		require.NoError(lab, errors.Join(lab.box.ForeignDelete("journal"), next.createTopic(ctx, []state.BrokerID{1})))
+		require.NoError(lab, errors.Join(lab.box.ForeignDelete("journal"), next.createTopic(ctx, claim{}, []state.BrokerID{1})))
 		require.Error(lab, next.Append(ctx, []byte("c")), "it has added to records that are deleted")
 	})
 }

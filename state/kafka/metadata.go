@@ -30,12 +30,6 @@ func (c *Client) Metadata(ctx context.Context, topics []string) (*state.Snapshot
 	})
 }
 
-// HasTopic reports whether a broker shows a topic. Unlike Metadata, it needs no controller.
-func (c *Client) HasTopic(ctx context.Context, name string) (bool, error) {
-	s, err := c.topicsFrom(ctx, anyBroker, []string{name})
-	return err == nil && s.Topic(name) != nil, err
-}
-
 // RefreshMetadata is like Metadata for all topics, and fails in the same way. Pass its previous result, or nil. The two
 // snapshots share the partitions of each topic that has not changed, so copy the partitions before you modify them.
 func (c *Client) RefreshMetadata(ctx context.Context, previous *state.Snapshot) (*state.Snapshot, error) {

@@ -12,6 +12,7 @@ import (
 
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 	"ballast/test/slow"
 )
 
@@ -183,6 +184,38 @@ func TestUrgentWorkDoesNotWaitForStuckBrokers(t *testing.T) {
 				require.NotEmpty(r, writes, "%s", o)
 				assert.LessOrEqual(r, writes[0].At.Sub(began), soon)
 				r.expectRaiseKept()
+			})
+		})
+	}
+}
+
+func TestUrgentWorkDoesNotWaitForANewJournal(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		stuck   []state.BrokerID
+		command string
+		isLocal bool
+	}{
+		"a cancel":                        {given.On(1, 2, 3, 4), "cancel -all -auto-approve", true},
+		"a demotion":                      {given.On(1, 2, 3, 4), applyAll, true},
+		"a demotion of the only late one": {given.On(1), applyAll, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onRemote(t, scene{hcl: `broker "1" { leaders = false }`}, func(r *remote) {
+				if c.command != applyAll {
+					r.StallMove("orders", 0)
+					require.NoError(r, r.ForeignReassignment("orders", 0, 1, 2, 4))
+				}
+				for _, id := range c.stuck {
+					require.NoError(r, r.DelayMetadata(id, stuck))
+				}
+				r.setConfig(state.TopicResource, "orders", state.MinISRConfig, "2") // The late brokers miss this write.
+				began := time.Now()
+				o := r.run(c.command)
+				writes := r.Requests(kmsg.AlterPartitionAssignments.Int16())
+				require.NotEmpty(r, writes, "%s", o)
+				assert.LessOrEqual(r, writes[0].At.Sub(began), 10*time.Second)
+				assert.Equal(r, c.isLocal, strings.Contains(o.errOut, "uses the local journal"), "%s", o)
 			})
 		})
 	}
