@@ -1,12 +1,15 @@
 package apply_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply"
 	"ballast/apply/journal"
@@ -71,7 +74,20 @@ func TestTheLastReplicaInSyncComesBeforeADisk(t *testing.T) {
 	l.after(10*time.Second, func() { l.setDisks(mb, 4) })
 	l.applyFor(time.Minute, l.planAgain())
 	l.expectMessage("Free space now")
+	assert.NotContains(t, l.eventLog(), "Cancelling")
 	l.expectCancels(0)
+}
+
+func TestARunSaysToFreeSpaceIfKafkaRefusesItsCancel(t *testing.T) {
+	t.Parallel()
+	l := halfMoved(t, "1")
+	l.setDisks(1000*mb, 4)
+	l.after(10*time.Second, func() {
+		l.InjectFault(sandbox.Fault{Key: int16(kmsg.AlterPartitionAssignments), Code: kerr.InvalidReplicaAssignment.Code})
+		l.setDisks(mb, 4)
+	})
+	l.applyFor(time.Minute, l.planAgain())
+	l.expectMessage("Free space now")
 }
 
 func TestNoRedirectDropsTheLastReplicaInSync(t *testing.T) {
@@ -83,15 +99,33 @@ func TestNoRedirectDropsTheLastReplicaInSync(t *testing.T) {
 	assert.Equal(t, int64(40*mb), l.partition("orders", 0).Size.Bytes)
 }
 
-func TestNoRedirectDropsACopyThatWritesNeed(t *testing.T) {
+func TestARedirectThatMustCancelNamesTheLastReplicaInSync(t *testing.T) {
 	t.Parallel()
-	l := halfMoved(t, "2")
-	l.letLag(2)
-	l.after(time.Minute, func() {
-		assert.Contains(t, l.partition("orders", 0).ISR, state.BrokerID(3))
-		l.ResumeMove("orders", 0)
-	})
-	l.expectDone(l.plan(desiredState(mb, withMinISR(pinnedTopic("orders", given.On(5, 4)), "2"))))
+	l := halfMoved(t, "1")
+	for _, id := range given.On(1, 2, 4) {
+		require.NoError(t, l.StopBroker(id))
+	}
+	res := l.expectStopped(l.plan(desiredState(mb, withMinISR(pinnedTopic("orders", given.On(5, 6)), "1"))))
+	assert.Contains(t, fmt.Sprint(res.Blockers), "it is in sync only on broker 3")
+	assert.Equal(t, given.On(3), l.partition("orders", 0).ISR)
+}
+
+func TestARedirectWaitsOnlyForACopyThatWritesNeed(t *testing.T) {
+	t.Parallel()
+	for minISR, waits := range map[string]bool{"1": false, "2": true} {
+		t.Run("min ISR "+minISR, func(t *testing.T) {
+			l := halfMoved(t, minISR)
+			require.NoError(t, l.StopBroker(2))
+			var replicas []state.BrokerID
+			l.after(time.Minute, func() {
+				replicas = l.partition("orders", 0).Replicas
+				l.ResumeMove("orders", 0)
+			})
+			l.expectDone(l.plan(desiredState(mb, withMinISR(pinnedTopic("orders", given.On(5, 4)), minISR))))
+			require.NotEmpty(t, replicas)
+			assert.Equal(t, waits, !slices.Contains(replicas, 5), "the replicas were %v", replicas)
+		})
+	}
 }
 
 func TestConfigsAreReadAgainBeforeEachCopyAndElection(t *testing.T) {
@@ -122,6 +156,22 @@ func TestConfigsAreReadAgainBeforeEachCopyAndElection(t *testing.T) {
 			assert.Equal(t, c.before, l.partition("orders", 0).Replicas)
 		})
 	}
+}
+
+func TestACopyWaitsForTheConfigsOfItsReceiver(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, given.SizedTopic("orders", 30*mb, given.On(1, 2)))
+	p := l.plan(ordersOn(1, 3))
+	asksForRetention := func(r kmsg.Request) bool {
+		return slices.Contains(r.(*kmsg.DescribeConfigsRequest).Resources[0].ConfigNames, state.RetentionMs)
+	}
+	l.once(began, func() {
+		l.InjectFault(sandbox.Fault{
+			Key: int16(kmsg.DescribeConfigs), Brokers: given.On(3), Only: asksForRetention, Code: kerr.UnknownServerError.Code,
+		})
+	})
+	l.expectBlocker(l.expectStopped(p), "unknown", "broker 3 does not show its retention")
+	assert.Equal(t, given.On(1, 2), l.partition("orders", 0).Replicas)
 }
 
 func TestUncleanElectionsAreNotTurnedOnDuringACopy(t *testing.T) {
@@ -179,11 +229,26 @@ func TestARetriedRepairLeavesAFailedDiskThatTheMetadataHides(t *testing.T) {
 	metadata, err := l.client.Metadata(t.Context(), nil)
 	require.NoError(t, err)
 	require.NotContains(t, metadata.Partition(orders0).Offline, state.BrokerID(2))
+	snapshot, err := l.client.Snapshot(t.Context())
+	require.NoError(t, err)
+	require.Contains(t, snapshot.Partition(orders0).Offline, state.BrokerID(2))
 	d.Topics[0].Replicas.Pin = nil
 	d.Brokers = slices.Insert(d.Brokers, 0, config.Broker{ID: 2, Weight: 1, LogDirs: []config.LogDir{{Path: failed, Dead: true}}})
 	l.expectDone(l.plan(d))
 	assert.Len(t, l.partition("orders", 0).ISR, 2)
 	assert.NotContains(t, l.partition("orders", 0).Replicas, state.BrokerID(2))
+}
+
+func TestARunElectsNoReplicaOnAFailedDiskThatTheMetadataHides(t *testing.T) {
+	t.Parallel()
+	lateLogDirs := func(o *sandbox.Options) { twoDisks(o); o.LateLogDirs = true }
+	l := newLabWith(t, lateLogDirs, given.SizedTopic("orders", 30*mb, given.On(1)))
+	l.mustApply(ordersOn(1, 2))
+	p := l.plan(ordersOn(2, 1))
+	l.ForgetRequests()
+	require.NoError(t, l.FailLogDir(2, l.partition("orders", 0).LogDirs.On(2)))
+	l.expectStopped(p)
+	assert.Empty(t, l.Requests(int16(kmsg.ElectLeaders)))
 }
 
 func TestACancelDoesNotCountOnAFailedDiskThatTheMetadataHides(t *testing.T) {

@@ -216,6 +216,15 @@ func TestNoHandoverMakesAReceiverRisky(t *testing.T) {
 	}
 }
 
+func TestADemotionsFirstLeaderKeepsAllRecords(t *testing.T) {
+	moved := declaredTopic("a", 0, 0)
+	moved.Replicas.Pin = map[int32][]state.BrokerID{0: {3, 4, 2}}
+	d := desired(moved)
+	d.Brokers = []config.Broker{{ID: 1, Weight: 1, NoLeaders: true}}
+	p := planOf(d, unevenCluster(4, topic("a", given.On(1, 4, 2))))
+	assert.Equal(t, given.On(2, 4, 1), change(t, p, "a").Assignments[0].Interim)
+}
+
 func TestTheLineThatEndsARiskWorksOnOldKafkaWhileABrokerIsDown(t *testing.T) {
 	live := given.Down(uncleanCluster(topic("a", given.On(1, 2)), topic("b", given.On(2, 4))), 4)
 	live.MetadataVersion--

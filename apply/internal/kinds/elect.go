@@ -74,7 +74,7 @@ func (k *ElectLeaders) Gate(t *step.Task) *event.Blocker {
 	if !p.IsOn(t.Move.After) {
 		return k.health.RunningMove(t.Partition())
 	}
-	if !slices.Contains(p.ISR, preferred) || !k.session.View.Alive[preferred] {
+	if !slices.Contains(p.ISR, preferred) || len(k.session.View.Online(p, t.Move.After[:1])) == 0 {
 		return event.PartitionBlocker(plans.GateInSync, t.Partition(), preferred, event.CheckReplica,
 			"its preferred leader, broker %d, is out of sync", preferred).
 			PermanentIf(k.health.IsLost(p, preferred))
