@@ -38,8 +38,8 @@ func keepLastACLs(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagno
 	for i := range p.Access {
 		c := &p.Access[i]
 		for _, acl := range lists.Filter(c.Revocations, isKept) {
-			refusal := refusalToOpen(s.Access, c, plans.KeptACL{ACL: acl, Protects: protects[acl]}, remedy)
-			leaveOutRevocation(p, acl, protects[acl], refusal, r)
+			k := plans.KeptACL{ACL: acl, Protects: protects[acl]}
+			leaveOutRevocation(p, k, refusalToOpen(s.Access, c, k, remedy), r)
 		}
 		c.Revocations = slices.DeleteFunc(c.Revocations, isKept)
 	}
@@ -49,15 +49,14 @@ func keepLastACLs(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagno
 
 // leaveOutRevocation records that an ACL stays. In a merge, an error would also stop the principal's other revocations.
 // So it is a warning there, which only the review turns into an error.
-func leaveOutRevocation(p *plans.Plan, acl state.ACL, of state.Resource, refusal diag.Diagnostic, r *diagnostics) {
-	reason := fmt.Sprintf("%s stays, because %s could be open to everybody without it", acl, of.Describe())
+func leaveOutRevocation(p *plans.Plan, k plans.KeptACL, refusal diag.Diagnostic, r *diagnostics) {
 	if !p.Scope.IsMerge {
-		p.LeaveOut(plans.ACLKey(acl), reason, refusal)
+		p.LeaveOut(plans.ACLKey(k.ACL), k.Reason(), refusal)
 		return
 	}
 	refusal.Severity = diag.SeverityWarning
 	r.list = append(r.list, refusal)
-	p.Unmet = append(p.Unmet, plans.Unmet{Key: plans.ACLKey(acl), State: plans.Blocked, Reason: reason})
+	p.Unmet = append(p.Unmet, plans.Unmet{Key: plans.ACLKey(k.ACL), State: plans.Blocked, Reason: k.Reason()})
 }
 
 func refusalToOpen(live *state.Access, c *plans.AccessChange, k plans.KeptACL, remedy diag.Remedy) diag.Diagnostic {

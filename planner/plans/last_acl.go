@@ -2,6 +2,7 @@ package plans
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"ballast/internal/lists"
@@ -19,6 +20,11 @@ const LastACL = "last_acl"
 type KeptACL struct {
 	state.ACL
 	Protects state.Resource
+}
+
+// Reason says that the ACL stays, and why.
+func (k KeptACL) Reason() string {
+	return fmt.Sprintf("%s stays, because %s could be open to everybody without it", k.ACL, k.Protects.Describe())
 }
 
 // KeptACLs returns those revocations that must wait, so that each resource keeps an ACL. The argument acls has the ACLs
