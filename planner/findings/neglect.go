@@ -32,8 +32,8 @@ func brokersWithoutRack(s *state.Snapshot) []Finding {
 	}
 	return []Finding{{
 		Code:    "rack_missing",
-		Summary: "There is no rack for " + phrase.Brokers(rackless) + ", although the other brokers have one",
-		Detail:  "So replicas cannot be spread over racks. Set broker.rack in server.properties, and restart.",
+		Summary: "broker.rack is not set on " + phrase.Brokers(rackless) + ", although the other brokers have a rack",
+		Detail:  "So Kafka cannot spread replicas over racks. Set it in server.properties, and restart.",
 	}}
 }
 
