@@ -9,7 +9,9 @@ import (
 
 	"ballast/apply/journal"
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
+	"ballast/state"
 )
 
 // This file chooses between the journal's topic and a local file, and moves a configuration from the file to the topic.
@@ -91,24 +93,67 @@ func (ws *workspace) readFormerJournal(ctx context.Context) (former *journal.Sta
 	return former, ""
 }
 
-// moveFormerJournal moves the last applied commits from a local journal to the topic, whose lock must be held. The file
-// must forget them. Otherwise it would stand in for a lost topic, and a job would apply old merges again.
+// moveFormerJournal moves a local journal to the topic, whose lock must be held. The file must forget its last applied
+// commits. Otherwise it would stand in for a lost topic, and a job would apply old merges again.
 func (ws *workspace) moveFormerJournal(ctx context.Context) error {
-	if ws.topicLog == nil || ws.journalChoice.former == nil || len(ws.journalChoice.former.Cursors()) == 0 {
+	former := ws.formerJournal()
+	if len(former.Cursors()) == 0 && !former.HasSafeguards(time.Now()) {
 		return nil
 	}
+	return ws.handOver(ctx, "The local journal has", (*journal.Journal).HandOver)
+}
+
+// moveSafeguardsOfFormerJournal keeps a local journal's losses and pause in effect for a run that is no job. The last
+// applied commit stays in the file, because a person's copy can be older than the runner's.
+func (r *applyRun) moveSafeguardsOfFormerJournal(ctx context.Context) error {
+	if !r.ws.formerJournal().HasSafeguards(time.Now()) {
+		return nil
+	}
+	if _, err := r.lock(ctx, r.commit(ctx)); err != nil {
+		return err
+	}
+	return r.ws.handOver(ctx, "The local journal's pause and used consents have", (*journal.Journal).HandOverSafeguards)
+}
+
+// formerJournal returns the content of the local journal that the open topic replaces. It is empty if there is none.
+func (ws *workspace) formerJournal() *journal.State {
+	if ws.topicLog == nil || ws.journalChoice.former == nil {
+		return journal.Empty()
+	}
+	return ws.journalChoice.former
+}
+
+// handOverFunc moves some content of a journal to its successor.
+type handOverFunc func(from *journal.Journal, ctx context.Context, to *journal.Journal, now time.Time) error
+
+// handOver locks the local journal, and calls move. The argument subject begins the notice of its success.
+func (ws *workspace) handOver(ctx context.Context, subject string, move handOverFunc) error {
 	log, err := journal.OpenFile(ws.localJournalDir(), ws.Client.ClusterID())
+	if err == nil {
+		file := journal.Open(log, ws.Client.ClusterID())
+		defer file.Close()
+		if err = file.Lock(ctx, Holder("apply")); err == nil {
+			err = move(file, ctx, ws.Journal, time.Now())
+		}
+	}
 	if err != nil {
-		return err
+		return diag.Fail("Cannot move the local journal to the topic", "%v\nNothing was applied.", err)
 	}
-	file := journal.Open(log, ws.Client.ClusterID())
-	defer file.Close()
-	if err := file.Lock(ctx, Holder("apply")); err != nil {
-		return err
-	}
-	if err := file.HandOver(ctx, ws.Journal, time.Now()); err != nil {
-		return err
-	}
-	ws.Options.Reporter.Notice(fmt.Sprintf("The local journal has moved to %s.", ws.Journal.Name()))
+	ws.Options.Reporter.Notice(fmt.Sprintf("%s moved to %s.", subject, ws.Journal.Name()))
 	return nil
+}
+
+// CheckForHiddenJournal returns an error if a command without files uses a local journal, although it could not find
+// out whether the default topic exists.
+func (c *Cluster) CheckForHiddenJournal(ctx context.Context) error {
+	if c.Config.Journal.Backend != "" || c.ws.Options.LocalJournal != "" {
+		return nil
+	}
+	s, err := c.Client.Metadata(ctx, []string{config.DefaultJournalTopic})
+	if err != nil || !s.IsUnread(state.PartTopic) {
+		return nil
+	}
+	return diag.Fail("Runs on other machines may not be paused",
+		"This user may not describe topic %q, so the pause is only in a local journal. "+
+			"Grant the journal's permissions, or pass -local-journal DIR if your runs use that.", config.DefaultJournalTopic)
 }

@@ -118,9 +118,7 @@ func (ws *workspace) assessOpenChanges(
 		return nil, fmt.Errorf("commit %.12s has errors", h.Head)
 	}
 	m := merge.Merge{Head: h.Latest, Cursor: cursor, Read: readerOf(ctx, h), Live: new(*seen.snapshot), Now: time.Now()}
-	if ws.Journal != nil {
-		m.Losses = ws.Journal.LastRead().Losses
-	}
+	m.Losses = ws.rememberedLosses()
 	m.Base, err = merge.ReadBase(nil, cursor.Applied(), m.Read)
 	if len(m.Base) == 0 { // The base is also empty after an error.
 		return nil, cmp.Or(err, fmt.Errorf("the configuration of commit %.12s cannot be read", cursor.Commit))

@@ -29,8 +29,8 @@ func (s *State) addInherited(cursors map[string]Cursor) {
 	}
 }
 
-// HandOver stores the cursors that a successor inherits from j, the losses, and a pause that is in effect. It then
-// removes the cursors from j. The caller must hold both locks. After a kill, the same call finishes the work.
+// HandOver stores the cursors that a successor inherits from j, and removes them from j. It also does the work of
+// HandOverSafeguards, under the same conditions.
 func (j *Journal) HandOver(ctx context.Context, successor *Journal, now time.Time) error {
 	former, err := j.Read(ctx)
 	if err != nil {
@@ -42,16 +42,33 @@ func (j *Journal) HandOver(ctx context.Context, successor *Journal, now time.Tim
 			return err
 		}
 	}
-	if all := former.Losses.With(successor.state.Losses); len(all) > len(successor.state.Losses) {
+	clear(former.cursors)
+	return j.moveSafeguards(ctx, successor, now)
+}
+
+// HasSafeguards reports whether the journal remembers a loss, or has a pause that is in effect.
+func (s *State) HasSafeguards(now time.Time) bool { return len(s.Losses) > 0 || s.PauseAt(now) != nil }
+
+// HandOverSafeguards moves the losses and a pause that is in effect from j to a successor. The caller must hold both
+// locks. After a kill, the same call finishes the work.
+func (j *Journal) HandOverSafeguards(ctx context.Context, successor *Journal, now time.Time) error {
+	if _, err := j.Read(ctx); err != nil {
+		return err
+	}
+	return j.moveSafeguards(ctx, successor, now)
+}
+
+func (j *Journal) moveSafeguards(ctx context.Context, successor *Journal, now time.Time) error {
+	if all := j.state.Losses.With(successor.state.Losses); len(all) > len(successor.state.Losses) {
 		if err := successor.Append(ctx, Record{At: now.UTC(), Kind: KindLosses, Losses: all}); err != nil {
 			return err
 		}
 	}
-	if pause := former.PauseAt(now); pause != nil && !successor.state.WasPaused() {
+	if pause := j.PauseAt(now); pause != nil && !successor.state.WasPaused() {
 		if err := successor.Append(ctx, Record{At: now.UTC(), Kind: KindPause, Pause: pause}); err != nil {
 			return err
 		}
 	}
-	clear(former.cursors)
+	j.state.Losses, j.state.pause = nil, nil
 	return j.checkpoint(ctx)
 }

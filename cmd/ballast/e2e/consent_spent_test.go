@@ -13,6 +13,7 @@ import (
 	"ballast/state/sandbox"
 	"ballast/test/given"
 	"ballast/test/slow"
+	"ballast/workflow"
 )
 
 const wasRestored = "somebody has restored since an earlier run"
@@ -93,4 +94,30 @@ func TestAJobWithAnOlderSinceRepeatsNoLoss(t *testing.T) {
 
 	b.merge(exitDone, "", topicWith("a", retentionOf("30d")))
 	b.merge(exitDone, "", purgeOf("1d"))
+}
+
+func TestARunThatHasWaitedRepeatsNoLossOfAnother(t *testing.T) {
+	b := newSiteWithoutJobs(t)
+	b.applyFiles(exitDone, "", topicWith("a", retentionOf("30d")))
+	b.write("main.hcl", purgeOf("1d"))
+	_, err := workflow.Apply(t.Context(), workflow.Options{Dir: b.dir}, workflow.ApplyRequest{Confirm: func(string) error {
+		b.applyFiles(exitDone, "", purgeOf("1d"))
+		b.restoreA()
+		return nil
+	}})
+	require.ErrorContains(t, err, wasRestored)
+	b.checkConfig("a", state.RetentionMs, thirtyDays)
+}
+
+func TestALossAndAPauseMoveToTheTopicWithoutAJob(t *testing.T) {
+	b := newSiteWithoutJobs(t)
+	b.applyFiles(exitDone, "", purgeOf("1d"))
+	b.ballast(exitDone, "", "pause", "-reason", "from before")
+	b.restoreA()
+	b.setJournalBlock("")
+	b.applyFiles(exitError, wasRestored, purgeOf("1d"))
+	assert.Contains(t, b.withoutFiles(exitDone, "status"), "from before")
+
+	b.applyFiles(exitDone, "Nothing to do", topicWith("a", retentionOf("30d"))) // The file must not bring the loss back.
+	b.applyFiles(exitDone, "", purgeOf("1d"))
 }

@@ -43,6 +43,18 @@ func TestACommandWithoutFilesUsesTheTopicOnlyIfItExists(t *testing.T) {
 	b.ballast(exitDone, "from a laptop", "status")
 }
 
+func TestAPauseWithoutFilesFailsIfItCannotSeeTheTopic(t *testing.T) {
+	b := newBranch(t, "")
+	b.box.InjectFault(sandbox.Fault{Key: kmsg.Metadata.Int16(), Rewrite: func(resp kmsg.Response) {
+		if m := resp.(*kmsg.MetadataResponse); len(m.Topics) == 1 && *m.Topics[0].Topic == config.DefaultJournalTopic {
+			m.Topics = []kmsg.MetadataResponseTopic{{Topic: m.Topics[0].Topic, ErrorCode: kerr.TopicAuthorizationFailed.Code}}
+		}
+	}})
+	assert.Contains(t, b.withoutFiles(exitPartWay, "pause"), "Runs on other machines may not be paused")
+	b.withoutFiles(exitDone, "pause", "-local-journal", b.TempDir())
+	b.withoutFiles(exitDone, "cancel", "-auto-approve")
+}
+
 func TestAPauseThatMissesAllMovesSaysSoFirst(t *testing.T) {
 	t.Parallel()
 	onRemote(t, scene{}, func(r *remote) {
