@@ -27,19 +27,29 @@ type pod struct {
 type container struct {
 	Name            string
 	Command, Args   []string
+	WorkingDir      string `yaml:"workingDir"`
+	Resources       struct{ Requests map[string]string }
 	SecurityContext map[string]any `yaml:"securityContext"`
 }
 
-func readPod(t *testing.T, name string) pod {
+// jobSpec is the part of a CronJob's job that the tests read.
+type jobSpec struct {
+	BackoffLimit     *int                  `yaml:"backoffLimit"`
+	TTL              int                   `yaml:"ttlSecondsAfterFinished"`
+	PodFailurePolicy struct{ Rules []any } `yaml:"podFailurePolicy"`
+	Template         struct{ Spec pod }
+}
+
+func readPod(t *testing.T, name string) pod { return readJobSpec(t, name).Template.Spec }
+
+func readJobSpec(t *testing.T, name string) jobSpec {
 	var cron struct {
 		Spec struct {
-			JobTemplate struct {
-				Spec struct{ Template struct{ Spec pod } }
-			} `yaml:"jobTemplate"`
+			JobTemplate struct{ Spec jobSpec } `yaml:"jobTemplate"`
 		}
 	}
 	parseYAML(t, "../../../examples/kubernetes/"+name+".yaml", &cron)
-	return cron.Spec.JobTemplate.Spec.Template.Spec
+	return cron.Spec.JobTemplate.Spec
 }
 
 // runPod runs the containers of a CronJob in a new directory, and checks their highest exit code.
@@ -53,7 +63,8 @@ func (f *forge) runPod(name string, env map[string]string, want int) {
 		}
 		words := lists.Map(slices.Concat(c.Command, c.Args),
 			strings.NewReplacer("$(REPOSITORY_URL)", f.repo, "\n", ";").Replace)
-		out, code := f.shell(work, strings.Join(lists.Map(words, phrase.ShellWord), " "), env)
+		dir := work + strings.TrimPrefix(c.WorkingDir, "/work")
+		out, code := f.shell(dir, strings.Join(lists.Map(words, phrase.ShellWord), " "), env)
 		output, highest = output+out, max(highest, code)
 	}
 	require.Equal(f, want, highest, "%s\n%s", name, output)
@@ -74,6 +85,23 @@ func TestTheCronJobsAreRestricted(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+func TestTheCronJobsSurviveEvictionsFailuresAndQuotas(t *testing.T) {
+	evicted := map[string]any{"type": "DisruptionTarget", "status": "True"}
+	for _, name := range []string{"apply", "drift"} {
+		t.Run(name, func(t *testing.T) {
+			spec := readJobSpec(t, name)
+			assert.Equal(t, []any{map[string]any{"action": "Ignore", "onPodConditions": []any{evicted}}},
+				spec.PodFailurePolicy.Rules)
+			assert.Equal(t, new(0), spec.BackoffLimit)
+			assert.Greater(t, spec.TTL, 3600, "a failed job must stay until the next one has run")
+			for _, c := range slices.Concat(spec.Template.Spec.InitContainers, spec.Template.Spec.Containers) {
+				assert.Contains(t, c.Resources.Requests, "memory", c.Name)
+				assert.Contains(t, c.Resources.Requests, "cpu", c.Name)
+			}
+		})
 	}
 }
 
