@@ -267,3 +267,14 @@ func TestAConsentIsSpentEvenBeforeItsJobHasRun(t *testing.T) {
 	b.job(exitDone, "deleted and created again")
 	require.NotNil(t, b.box.Snapshot().Topic("a"))
 }
+
+func TestARefusedLossPrintsTheTargetsThatRequestIt(t *testing.T) {
+	const cut = `config = { "retention.ms" = "1d", "retention.bytes" = "1GB" }`
+	b := newBranch(t, topicA+topicB)
+	b.write("main.hcl", topicWith("a", cut, withConsent)+topicWith("b", cut, withConsent))
+	out := b.ballast(exitError, "no merged commit asks for that", "apply", "-auto-approve", "-target", "topic.a")
+	_, command := printedRemedy("To delete the records", outcome{out: out})
+	require.Contains(t, command, "-target topic.a:retention.bytes -target topic.a:retention.ms")
+	b.apply(exitDone, "2 configs changed", "topic.a:retention.bytes", "topic.a:retention.ms")
+	require.NotContains(t, command, "topic.b")
+}
