@@ -160,3 +160,14 @@ func TestTheAdviceForACLsThatAnImportLeavesOutWorks(t *testing.T) {
 	assert.Contains(t, b.read("app.hcl"), `reads = ["b"]`)
 	b.ballast(exitDone, "", "plan", "-detailed-exitcode")
 }
+
+func TestTheSummaryOfADrainNamesThreeUndeclaredTopics(t *testing.T) {
+	t.Parallel()
+	snap := sandbox.Empty(3, 1)
+	for _, name := range []string{"a", "b", "c", "d", "e"} {
+		snap.Topics = append(snap.Topics, given.SizedTopic(name, 1e6, given.On(1, 2)))
+	}
+	b := startBranch(t, snap)
+	b.write("main.hcl", drain1)
+	assert.Contains(t, unwrapped(b.ballast(exitDone, "", "plan")), `undeclared topics "a", "b", "c" and 2 more.`)
+}
