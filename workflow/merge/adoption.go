@@ -49,6 +49,21 @@ func refuseHarmfulAdoptions(changes []*change, head *declarations, live *state.S
 	}
 }
 
+// blameAutoCreation adds the likely cause to the first conflict of each topic that a job was to create, but has found.
+// The review would have reported that conflict if the topic had existed then.
+func blameAutoCreation(changes []*change, live *state.Snapshot) {
+	if len(live.BrokersWith(state.AutoCreateConfig, "true")) == 0 {
+		return
+	}
+	lacksCause := topicsAwaitingCreation(changes)
+	for _, c := range changes {
+		if lacksCause[c.Address] && (c.isHarmfulAdoption || c.isUnexpectedLoss) {
+			c.conflict += ". A client has probably created the topic, because " + state.AutoCreateConfig + " is true"
+			lacksCause[c.Address] = false
+		}
+	}
+}
+
 // topicsAwaitingCreation returns true for each topic whose creation is an open change without a sent request.
 // The block of such a topic still counts as new. For example, one merge adds the block, but its job stops before it
 // creates the topic. Somebody creates the topic by hand, and a second merge edits the block. That edit adopts the

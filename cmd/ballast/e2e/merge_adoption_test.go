@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"ballast/state"
+	"ballast/state/sandbox"
+	"ballast/test/given"
 	"ballast/test/slow"
 )
 
@@ -84,10 +86,34 @@ func TestOneCommandEndsAllConflictsWithATopicThatAProducerCreated(t *testing.T) 
 	lines := []string{"partitions = 3", "replication_factor = 3", retentionOf("1d")}
 	b := newBranch(t, rule)
 	out := b.merge(exitPartWay, "Conflict", rule+topicWith("a", lines...))
+	assert.NotContains(t, out, state.AutoCreateConfig)
 	consent, command := printedRemedy("if you agree to the loss", outcome{out: out})
 	b.write("main.hcl", rule+topicWith("a", append(lines, consent)...))
 	b.ballast(exitDone, "", "apply", "-auto-approve", "-target", command)
 	b.ballast(exitDone, "", "plan", "-detailed-exitcode")
+}
+
+func TestAConflictWithANewTopicNamesAutoCreation(t *testing.T) {
+	t.Parallel()
+	snap := sandbox.Empty(3, 1)
+	snap.Brokers[0].Config = map[string]state.ConfigValue{
+		state.AutoCreateConfig: {Value: "true", Source: state.SourceStatic},
+	}
+	snap.Topics = []state.Topic{given.SizedTopic("a", 1e6, given.On(1)), given.SizedTopic("b", 1e6, given.On(1))}
+	b := startBranch(t, snap)
+	b.commit(topicB)
+	b.job(exitDone, "", "-since", "HEAD")
+	a := topicWith("a", "partitions = 3", "replication_factor = 2", retentionOf("1d"), withConsent)
+	out := b.merge(exitPartWay, "Conflict", topicB+a)
+	assert.Contains(t, unwrapped(out), "A client has probably created the topic, because auto.create.topics.enable")
+	_, command := printedRemedy("or overwrite it", outcome{out: out})
+	assert.Contains(t, command, "-target topic.a:partitions -target topic.a:retention.ms")
+	b.apply(exitDone, "", "topic.a:partitions", "topic.a:retention.ms")
+	b.ballast(exitDone, "", "plan", "-detailed-exitcode")
+
+	b.setByHand("b", state.RetentionMs, thirtyDays)
+	out = b.merge(exitPartWay, "Conflict", topicWith("b", retentionOf("1d"), withConsent)+a)
+	assert.NotContains(t, out, state.AutoCreateConfig, "b was declared before")
 }
 
 func TestAReviewShowsTheMinISRThatANewTopicInherits(t *testing.T) {
