@@ -6,11 +6,12 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 for os in linux darwin windows; do
   GOOS=$os go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}} {{.Dir}}{{end}}{{end}}' ./cmd/ballast
 done | sort -u | while read -r module version dir; do
-  files=$(find "$dir" -maxdepth 1 -type f \( -iname 'licen[cs]e*' -o -iname 'copying*' -o -iname 'notice*' \) | sort)
+  # A subfolder has a licence of its own if its code was copied from another project.
+  files=$(cd "$dir" && find . -type f ! -path '*/.*' ! -name '*.go' \
+    \( -iname 'licen[cs]e*' -o -iname 'copying*' -o -iname 'notice*' \) | sort)
   [ -n "$files" ] || { echo "$module has no licence file" >&2; exit 1; }
   printf '======== %s %s\n\n' "$module" "$version"
-  while read -r file; do cat "$file"; done <<< "$files"
-  echo
+  while read -r file; do printf -- '-------- %s\n\n%s\n\n' "${file#./}" "$(cat "$dir/$file")"; done <<< "$files"
 done
 printf '======== Go %s\n\n' "$(go env GOVERSION)"
 cat "$(go env GOROOT)/LICENSE"
