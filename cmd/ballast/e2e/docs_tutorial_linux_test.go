@@ -15,15 +15,22 @@ import (
 	"ballast/test/snapshotfile"
 )
 
-var tutorialBlock = regexp.MustCompile("(?s)```(sh|hcl|text)\n(?:# (\\S+\\.hcl)\n)?(.*?)```")
+var (
+	tutorialBlock   = regexp.MustCompile("(?s)```(sh|hcl|text)\n(?:# (\\S+\\.hcl)\n)?(.*?)```")
+	tutorialCluster = regexp.MustCompile("(?s)Save this as `(\\S+)`.*?```json\n(.*?)```")
+)
 
 // TestTheTutorial types the commands of docs/tutorial.md, makes its edits, and compares the output that it shows.
 func TestTheTutorial(t *testing.T) {
 	t.Parallel()
-	snap := snapshotfile.Read(t, "../../../examples/quickstart/snapshot.json")
-	box := startChecked(t, sandbox.Options{Snapshot: snap, Speed: 100})
-	page := strings.ReplaceAll(read("../../../docs/tutorial.md"), "127.0.0.1:19092", box.Bootstrap()[0])
-	dir, output := t.TempDir(), ""
+	page, dir, output := read("../../../docs/tutorial.md"), t.TempDir(), ""
+	cluster := tutorialCluster.FindStringSubmatch(page)
+	require.NotNil(t, cluster)
+	require.Contains(t, page, "-snapshot "+cluster[1]+"\n", "the sandbox needs no file of this repository")
+	snapshot := filepath.Join(dir, cluster[1])
+	require.NoError(t, os.WriteFile(snapshot, []byte(cluster[2]), 0o644))
+	box := startChecked(t, sandbox.Options{Snapshot: snapshotfile.Read(t, snapshot), Speed: 100})
+	page = strings.ReplaceAll(page, "127.0.0.1:19092", box.Bootstrap()[0])
 	for _, m := range tutorialBlock.FindAllStringSubmatch(page, -1) {
 		switch language, file, text := m[1], m[2], m[3]; {
 		case strings.HasPrefix(text, "ballast sandbox"):
