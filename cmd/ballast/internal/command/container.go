@@ -43,8 +43,8 @@ func awaitStopCommands(ctx context.Context) {
 	}
 }
 
-// firstAncestor follows a process's parents as far as they are visible. That leads to process 1, unless the process or
-// one of its ancestors has joined the container from outside.
+// firstAncestor returns the oldest visible ancestor of a process. That is process 1, unless the process or one of its
+// ancestors has joined the container from outside.
 func firstAncestor(pid int) int {
 	p, err := procfs.NewProc(pid)
 	if err != nil {
