@@ -96,7 +96,7 @@ func (f *file) Lock(_ context.Context, holder []byte) (err error) {
 			"Delete the file at that path, or keep the journal in the cluster: journal { backend = \"kafka\" }", err)
 	}
 	ignoreInGit(filepath.Dir(f.path))
-	requester, isRequested, _ := f.request.holder()
+	requester, isRequested := f.requester()
 	if isRequested && !f.request.isOurs() {
 		return heldBy(requester) // Another command has asked for the lock with Preempt, and gets it first.
 	}
@@ -127,7 +127,17 @@ func (f *file) withdrawRequest() error {
 	if !f.request.isOurs() {
 		return nil
 	}
+	_ = os.Remove(f.request.holderPath) // If it stays, requester only has to probe the lock.
 	return f.request.Unlock()
+}
+
+// requester reports whether a command asks for the lock. Unlike holder, it ignores the process id, which means nothing
+// in another container with the same host name. If its probe makes a request fail, that command tries again.
+func (f *file) requester() (identity []byte, isRequested bool) {
+	if identity, _ = os.ReadFile(f.request.holderPath); len(identity) > 0 {
+		isRequested, _ = f.request.probe()
+	}
+	return identity, isRequested
 }
 
 // requestPoll is how often the holder of a local lock looks for a request to stop.
@@ -136,7 +146,7 @@ const requestPoll = 250 * time.Millisecond
 func (f *file) OnPreempt(ctx context.Context, stop func(requester []byte)) {
 	go func() {
 		for ctx.Err() == nil {
-			if requester, isRequested, _ := f.request.holder(); isRequested {
+			if requester, isRequested := f.requester(); isRequested {
 				stop(requester)
 				return
 			}

@@ -104,7 +104,7 @@ func TestACancelFinishesInTheContainerOfItsJob(t *testing.T) {
 func TestAContainerDoesNotWaitForOtherCommands(t *testing.T) {
 	j := startContainedJob(t)
 	j.join("status", "-watch")
-	j.ballast(exitDone, "", "pause")
+	j.ballast(exitDone, "", "pause") // The job cannot see this process, but shares its local journal.
 	j.requireStopped()
 }
 
