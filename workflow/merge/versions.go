@@ -231,15 +231,20 @@ func ReadBase(newest *Version, lastApplied []state.AppliedCommit, read Reader) (
 	return withFallbacks(newest.withoutRefusedTeams(lastApplied), lastApplied, read)
 }
 
-// withoutRefusedTeams marks the teams as Broken that the job of v has refused, if v has no errors today. For example,
-// an earlier ballast could not read UTF-16. The changes of those teams were never applied.
+// withoutRefusedTeams marks the teams as Broken that the job of v has refused, if they have no errors today. For
+// example, an earlier ballast could not read UTF-16. The changes of those teams were never applied.
 func (v *Version) withoutRefusedTeams(lastApplied []state.AppliedCommit) *Version {
-	if len(lastApplied) <= 1 || lastApplied[0].Commit != v.Commit || !v.isComplete() {
+	if len(lastApplied) <= 1 || lastApplied[0].Commit != v.Commit {
 		return v
 	}
 	var refused []string
 	for _, earlier := range lastApplied[1:] {
 		refused = append(refused, earlier.Teams...)
+	}
+	if !v.isComplete() { // The top folder, or a team, can be listed for an error in just one of its blocks.
+		refused = lists.Filter(refused, func(name string) bool {
+			return slices.ContainsFunc(v.Desired.Teams, func(t config.Team) bool { return t.Name == name && !v.needsTeam(&t) })
+		})
 	}
 	loaded := *v.Loaded
 	loaded.Desired = v.Desired.WithoutTeams(refused)

@@ -99,14 +99,19 @@ func TestARefusedCommitDoesNotCountAsApplied(t *testing.T) {
 }
 
 func TestAFolderThatAnEarlierBuildCouldNotDecodeIsStillApplied(t *testing.T) {
-	b := newBranchOfEarlierBuild(t, shopFile, writersOfA(`{ stays = 1, 7 = 1 }`))
-	b.write(shopFile, given.Encoded("UTF-16LE", writersOfA(`{ stays = 1 }`)))
-	refused := b.commit(teamShop)
-	b.editCursor(func(c *journal.Cursor) {
-		c.Commit, c.Behind = refused, []state.AppliedCommit{{Commit: c.Commit, Dir: c.Dir, Teams: []string{"shop"}}}
-	})
-	b.job(exitDone, "")
-	assert.Equal(t, []string{"stays"}, b.liveUsers())
+	for name, other := range map[string]string{"alone": "", "beside another error": `topic "c" { partitions = "x" }`} {
+		t.Run(name, func(t *testing.T) {
+			b := newBranchOfEarlierBuild(t, shopFile, writersOfA(`{ stays = 1, 7 = 1 }`))
+			b.write(shopFile, given.Encoded("UTF-16LE", writersOfA(`{ stays = 1 }`)))
+			refused := b.commit(teamShop + other)
+			b.editCursor(func(c *journal.Cursor) {
+				c.Commit, c.Behind = refused, []state.AppliedCommit{{Commit: c.Commit, Dir: c.Dir, Teams: []string{"shop"}}}
+			})
+			b.commit(teamShop + "# corrected\n")
+			b.job(exitDone, "")
+			assert.Equal(t, []string{"stays"}, b.liveUsers())
+		})
+	}
 }
 
 func TestABaseWithAVoidGlobIsReadWithoutAJournal(t *testing.T) {
