@@ -132,10 +132,8 @@ func doneVerb(p *plans.Plan, info step.Info, t *step.Task) string {
 	switch values := p.ValueChangeAt(t.Step.Address); {
 	case t.Step.Cordon != nil && !*t.Step.Cordon:
 		return "Uncordoned"
-	case values != nil && values.IsDeleted:
-		return "Deleted"
-	case values != nil && values.IsNew:
-		return "Created"
+	case values != nil:
+		return values.DoneVerb()
 	}
 	switch allows, denials := plans.SplitDenials(t.Step.ACLs); {
 	case len(denials) == 0:

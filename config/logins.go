@@ -3,7 +3,6 @@ package config
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 
@@ -16,9 +15,6 @@ import (
 // DefaultMechanism is the mechanism of a scram_credential block that names none.
 const DefaultMechanism = state.ScramSHA512
 
-// loginName matches the principal of one user. A name that ends in * is probably meant as a pattern.
-var loginName = regexp.MustCompile(`^User:(\S.*)?[^*\s]$`)
-
 // readLogin reads a scram_credential block. Each of its mechanisms gets the version of the password as its value.
 func readLogin(b *block, v *ValueBlock) {
 	version, mechanisms := 0, []string{DefaultMechanism}
@@ -27,7 +23,7 @@ func readLogin(b *block, v *ValueBlock) {
 	read(b, "allow_cluster_lockout", &v.AllowClusterLockout, asBool)
 	switch {
 	case *b.failed:
-	case !isName(v.Name, loginName):
+	case !canDeclareEntity(v.Entity):
 		b.fail("invalid_name", "Invalid name for scram_credential "+phrase.Quote(v.Name),
 			`Name one user, such as "User:app".`, b.at)
 	case !b.isSet("password_version"):

@@ -57,7 +57,7 @@ var TopicConfigs = []TopicConfig{
 		words("uncompressed", "zstd", "lz4", "snappy", "gzip", "producer")},
 	{"compression.zstd.level", TypeInt, "3", "compression.zstd.level", between(-131072, 22)},
 	{"delete.retention.ms", TypeLong, "86400000", "log.cleaner.delete.retention.ms", atLeast(0)},
-	{"errors.deadletterqueue.group.enable", TypeBoolean, "false", "", ValidValues{}},
+	{TakesDeadLettersConfig, TypeBoolean, "false", "", ValidValues{}},
 	{"file.delete.delay.ms", TypeLong, "60000", "log.segment.delete.delay.ms", atLeast(0)},
 	{"flush.messages", TypeLong, "9223372036854775807", "log.flush.interval.messages", atLeast(1)},
 	{"flush.ms", TypeLong, "9223372036854775807", "log.flush.interval.ms", atLeast(0)},

@@ -69,6 +69,12 @@ func newCommits(ctx context.Context, h *git.History, base *merge.Version, lastAp
 	return h.CommitsSince(ctx, start, base.Dir, h.Dir)
 }
 
+// valueKindsOfOpen returns the kinds of plain values to read for open changes, whose blocks can be gone.
+func valueKindsOfOpen(cursor journal.Cursor) []*state.ValueKind {
+	keys := lists.Map(cursor.Open, func(c journal.OpenChange) plans.Key { return c.Key })
+	return append(state.UsualValueKinds(), plans.ValueKindsOf(keys)...)
+}
+
 // limitForSkipped returns the value of Cache.Work at which readSkipped stops. A limit is needed because a skipped
 // commit can be an unreviewed draft that is very slow to evaluate. One unit of work takes a few seconds.
 func limitForSkipped(workForBaseAndHead float64) float64 {
@@ -124,10 +130,11 @@ func (ws *workspace) assessOpenChanges(
 		return nil, cmp.Or(err, fmt.Errorf("the configuration of commit %.12s cannot be read", cursor.Commit))
 	}
 	if seen.client != nil {
-		// The snapshot has only the kinds of values that the head declares. Read all kinds, because an open change can
-		// have removed the last block of a kind, such as the last quota.
+		// The snapshot has only the kinds of values that the head declares. An open change can have removed the last
+		// block of a kind, such as the last quota.
 		m.Live.Unread = slices.Clone(m.Live.Unread) // AddValues can add to the list, which seen.snapshot shares.
-		if err := seen.client.AddValues(ctx, m.Live, state.ValueKinds); err != nil {
+		kinds := slices.Concat(valueKindsOfOpen(cursor), m.Base.ValueKinds(), m.Head.Desired.ValueKinds())
+		if err := seen.client.AddValues(ctx, m.Live, kinds); err != nil {
 			return nil, err
 		}
 	}

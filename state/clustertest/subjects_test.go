@@ -65,6 +65,7 @@ var subjects = []struct {
 	{"a running move is cancelled and replaced", replaceInFlight},
 	{"the voters of the metadata quorum are listed", quorum},
 	{"a SCRAM credential shows its iterations, and changes once per request", credentials},
+	{"a group's configs are validated, set, listed and reset", groupConfigs},
 	{"a broker dies and comes back", deaths},
 }
 

@@ -148,6 +148,18 @@ func (d *declarations) isCoveredByAbsentPrincipal(key plans.Key) bool {
 	return d.isACLOfAbsentPrincipal(key)
 }
 
+// withDueKeys returns a copy of the blocks of plain values, each with its config.ValueBlock.Due.
+func withDueKeys(blocks []config.ValueBlock, changes []*change) []config.ValueBlock {
+	due := lists.ByKey(lists.Filter(dueKeys(changes), isKnownValue), entityOf)
+	blocks = slices.Clone(blocks)
+	for i := range blocks {
+		for _, key := range due[blocks[i].Entity] {
+			blocks[i].Due = append(blocks[i].Due, key.Item)
+		}
+	}
+	return blocks
+}
+
 // withRemovedBlocks returns the blocks of plain values, plus an empty block for each one that a change has
 // removed. An empty block makes the planner remove the entity's values.
 func withRemovedBlocks(blocks []config.ValueBlock, changes []*change) []config.ValueBlock {

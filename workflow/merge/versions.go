@@ -334,6 +334,13 @@ func (vs Versions) ofTopic(name string) *Version {
 	return vs.find(func(v *Version) bool { return v.canReadTopic(name) })
 }
 
+// ofEntity returns the latest version that shows how an entity is declared, or that it is not. It can be nil.
+func (vs Versions) ofEntity(e state.Entity) *Version {
+	return vs.find(func(v *Version) bool {
+		return e.OwnedName() == "" || !v.brokenTeams.IsOfBrokenTeam(e.Name) || v.Desired.ValueBlock(e) != nil
+	})
+}
+
 // ofBlock returns the latest version that can read a principal block, or nil.
 func (vs Versions) ofBlock(block config.Grantee) *Version {
 	return vs.find(func(v *Version) bool { return v.canReadBlock(block) })

@@ -121,6 +121,7 @@ func TestAnImportHasNoChangesOnRealKafka(t *testing.T) {
 	importsToNoChanges(t, live.Bootstrap())
 	if live.Options.Major() < 4 {
 		storyOn(t, live).importsASmallSegment()
+		storyOn(t, live).refusesAGroupBlock()
 	}
 }
 

@@ -20,6 +20,7 @@ func TestPermissionsOnRealKafka(t *testing.T) {
 	s.run("none on the cluster", everydayTasksNeedNoPermissionOnTheCluster)
 	s.run("logins", anApplicationLogsIn)
 	s.run("unseen groups", unseenGroupsHoldADeletion)
+	s.run("a queue", aQueueIsDeclared)
 	// This story must be the last, because it leaves a quota behind.
 	s.run("as documented", documentedPermissionsAreEnoughAndNeeded)
 }

@@ -1,10 +1,8 @@
 package drift
 
 import (
-	"maps"
 	"slices"
 
-	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -13,26 +11,6 @@ import (
 
 // This file has what differs for logins. Somebody may have reset or deleted one because its password has leaked, so the
 // report's last command never undoes that.
-
-// addUndeclaredLogins lists the logins that apply leaves alone. If they are unknown, it says nothing, because many
-// clusters have no SCRAM.
-func (r *Report) addUndeclaredLogins(d *config.Desired, s *state.Snapshot, isTargeted func(plans.Address) bool) {
-	for _, e := range s.Entities(state.ScramCredentials) {
-		live, _ := s.ValuesOf(e)
-		mechanisms := slices.Sorted(maps.Keys(live))
-		if len(live) == 0 || d.ValueBlock(e) != nil || d.AbsentPrincipal(e.Name) != nil {
-			continue
-		}
-		item := Item{Kind: Value, Address: plans.EntityAddress(e), Name: mechanisms[0]}
-		item.Detail = describeValues(e, live, mechanisms...)
-		if !e.HasSeveralVersions(live) && config.CanDeclareValue(e, item.Name, live[item.Name]) {
-			item.Remedies = []diag.Remedy{{Purpose: "To keep it", Command: phrase.Ballast("import")}}
-		}
-		if isTargeted(item.Address) {
-			r.Values = append(r.Values, item)
-		}
-	}
-}
 
 // isOfLoginBlock reports whether the item is a difference from a scram_credential block.
 func (i *Item) isOfLoginBlock() bool {
