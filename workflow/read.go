@@ -24,7 +24,7 @@ func Snapshot(ctx context.Context, o Options) (*state.Snapshot, error) {
 	defer ws.close()
 	ws.needOnlyClusterAndJournal()
 	ws.needsCurrentSnapshot = true
-	snap, err := ws.takeSnapshot(ctx)
+	snap, err := ws.takeSnapshot(ctx, state.ValueKinds)
 	if err == nil {
 		err = controllerError(snap.Unread...)
 	}

@@ -134,7 +134,7 @@ func TestASnapshotHasTheLabelOfItsClusterAndItsOffsets(t *testing.T) {
 			ws := workspaceOf(t, prodBlock)
 			ws.Options.Traffic = traffic
 			box := useCluster(t, ws, snapshotOf("a"))
-			snap, err := ws.takeSnapshot(t.Context())
+			snap, err := ws.takeSnapshot(t.Context(), state.ValueKinds)
 			require.NoError(t, err)
 			assert.Equal(t, "prod", snap.ClusterName)
 			assert.NotNil(t, snap.Topics[0].Partitions[0].Offsets)

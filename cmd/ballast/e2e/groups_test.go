@@ -262,6 +262,8 @@ func TestWithoutAGroupBlockNoCommandAsksForGroupConfigs(t *testing.T) {
 	b.merge(exitDone, "", quotaOf("5MB/s"))
 	assert.NotContains(t, b.ballast(exitDone, "", "drift"), queueName)
 	b.ballast(exitDone, "", "status")
+	b.ballast(exitDone, "", "topics", "-traffic", "none")
+	b.ballast(exitDone, "", "topics", "-principal", "User:app")
 	assert.Empty(t, b.box.Requests(int16(kmsg.ListConfigResources)))
 }
 
