@@ -60,3 +60,6 @@ func (e Entity) IsGroup() bool { return e.Block == GroupConfigs.Block }
 func (t *Topic) TakesDeadLetters() bool {
 	return t != nil && t.Config[TakesDeadLettersConfig].Value == "true"
 }
+
+// KeepsDeadLetters reports whether a topic is known to accept every dead letter, also one without a key. t can be nil.
+func (t *Topic) KeepsDeadLetters() bool { return t.TakesDeadLetters() && !t.Compacted() }

@@ -16,6 +16,9 @@ import (
 //  3. The grants that let clients join. A share group takes its start when it first reads, and ignores a later one.
 //     Also the deletion of the former dead-letter topic.
 
+// GroupNotReady is the code of the error for a change that comes without what must precede it in that order.
+const GroupNotReady = "group_not_ready"
+
 // GroupsByTeam has the sorted names of some groups, by the team that owns them. The key "" is for no team.
 type GroupsByTeam map[string][]string
 

@@ -146,6 +146,7 @@ func TestARefusedGroupStopsOnlyWhatWaitsForIt(t *testing.T) {
 	assert.Contains(t, b.liveACLs(), `Read on topic "mail.out"`)
 	assert.Contains(t, b.liveACLs(), `Read on group "*"`)
 	b.job(exitPartWay, "could join")
+	assert.NotContains(t, b.ballast(exitChanges, "could join", "drift"), "the next job applies it")
 
 	b.mergePay(exitDone, "", groupWith(queueName, fromEarliest)+workerAccess)
 	assert.Contains(t, b.liveACLs(), joinsQueue)
@@ -222,6 +223,19 @@ func TestAFormerDeadLetterTopicStaysUntilItsGroupHasLeft(t *testing.T) {
 	assert.NotNil(t, b.box.Snapshot().Topic("dlq.pay.a"))
 	remove()
 	b.job(exitDone, "1 topic deleted")
+}
+
+func TestAFormerDeadLetterTopicStaysUsableUntilItsGroupHasLeft(t *testing.T) {
+	b := newQueues(t, nil)
+	b.mergePay(exitDone, "", groupWith(queueName, fromEarliest, deadLettersTo("dlq.pay.a"))+deadLetterTopic("dlq.pay.a"))
+	rest := groupWith(queueName, fromEarliest, deadLettersTo("dlq.pay.b")) + topicWith("dlq.pay.a")
+	tooWide := topicWith("dlq.pay.b", "partitions = 1", "replication_factor = 7")
+	b.mergePay(exitPartWay, "can still get the dead letters", rest+tooWide)
+	assert.True(t, b.box.Snapshot().Topic("dlq.pay.a").TakesDeadLetters())
+	assert.NotContains(t, b.ballast(exitChanges, "is not ready", "drift"), "Error:")
+
+	b.mergePay(exitDone, "", rest+deadLetterTopic("dlq.pay.b"))
+	assert.False(t, b.box.Snapshot().Topic("dlq.pay.a").TakesDeadLetters())
 }
 
 func TestADeadLetterTopicStaysWhileItsOwnersGroupIsUnreadable(t *testing.T) {
