@@ -14,7 +14,7 @@ import (
 //  1. The dead-letter topic. Kafka drops the dead letters until it exists, and is enabled.
 //  2. The configs.
 //  3. The grants that let clients join. A share group takes its start when it first reads, and ignores a later one.
-//     Also the deletion of the former dead-letter topic.
+//     Also the deletion of the former dead-letter topic, or a config with which it takes no dead letters.
 
 // GroupNotReady is the code of the error for a change that comes without what must precede it in that order.
 const GroupNotReady = "group_not_ready"
@@ -68,14 +68,35 @@ func (c *ValueChange) DeadLetterTopics() (before, after string) {
 	return "", ""
 }
 
+func leftTopics(groups []ValueChange) map[string]bool {
+	return lists.Set(lists.Map(groups, func(g ValueChange) string { return g.LeftTopic }))
+}
+
+// splitRetirements separates the updates that can end the dead letters of a topic which one of the groups leaves.
+func splitRetirements(updates []*Change, groups []ValueChange) (retirements, others []*Change) {
+	isLeft := leftTopics(groups)
+	for _, c := range updates {
+		enabled := c.Changed(state.TakesDeadLettersConfig)
+		canEnd := enabled == nil && c.Changed(state.CleanupPolicy) != nil ||
+			enabled != nil && *cmp.Or(enabled.After, new("")) != "true"
+		if isLeft[c.Topic] && canEnd {
+			retirements = append(retirements, c)
+		} else {
+			others = append(others, c)
+		}
+	}
+	return retirements, others
+}
+
 // join is a grant, still without an id, that needs the configs of some groups.
 type join struct {
 	Step
 	groups []string
 }
 
-// addGroups adds the steps of the groups' configs, and the grants and deletions that need them.
-func (o *stepBuilder) addGroups(groups []ValueChange, joins []join, deletions []Step) {
+// addGroups adds the steps of the groups' configs, and the grants and deletions that need them. It returns the
+// steps by which groups leave each dead-letter topic.
+func (o *stepBuilder) addGroups(groups []ValueChange, joins []join, deletions []Step) map[string][]int {
 	enablers, permissions := o.stepsBeforeGroups(lists.Map(groups, func(g ValueChange) string { return g.Name }))
 	ids, leavers := map[string]int{}, map[string][]int{}
 	for i := range groups {
@@ -94,6 +115,7 @@ func (o *stepBuilder) addGroups(groups []ValueChange, joins []join, deletions []
 		s.Needs = leavers[s.Topic]
 		o.add(s)
 	}
+	return leavers
 }
 
 // stepsBeforeGroups returns the id of the step that creates or enables each dead-letter topic. For each of the sorted

@@ -234,7 +234,11 @@ func TestAFormerDeadLetterTopicStaysUsableUntilItsGroupHasLeft(t *testing.T) {
 	assert.True(t, b.box.Snapshot().Topic("dlq.pay.a").TakesDeadLetters())
 	assert.NotContains(t, b.ballast(exitChanges, "is not ready", "drift"), "Error:")
 
-	b.mergePay(exitDone, "", rest+deadLetterTopic("dlq.pay.b"))
+	remove := b.failGroupWrites()
+	b.mergePay(exitDone, "Gave up on group", rest+deadLetterTopic("dlq.pay.b"))
+	assert.True(t, b.box.Snapshot().Topic("dlq.pay.a").TakesDeadLetters(), "after the group's write has failed")
+	remove()
+	b.job(exitDone, "")
 	assert.False(t, b.box.Snapshot().Topic("dlq.pay.a").TakesDeadLetters())
 }
 
