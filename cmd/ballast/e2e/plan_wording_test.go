@@ -135,8 +135,8 @@ func TestAdviceNamesWhatTakesThePlaceOfAKeyOrABlock(t *testing.T) {
 		b.ballast(exitDone, "Set the attribute "+attribute, "validate")
 		assert.Contains(t, unwrapped(b.ballast(exitError, "", "plan")), "Set the attribute "+attribute)
 	}
-	b.commit(`group "billing" {}`)
-	b.ballast(exitError, "ballast does not manage groups", "validate")
+	b.commit(`consumer_group "billing" {}`)
+	b.ballast(exitError, "Use a group block", "validate")
 }
 
 func TestAnImportRefusesAPatternWithoutTopics(t *testing.T) {
