@@ -205,6 +205,7 @@ func clientCases() map[string]attributeCase {
 		"scram_credential.allow_cluster_lockout": {
 			field: "scram_credential consent", after: loginOf("app", "1", "allow_cluster_lockout = true"),
 		},
+		"group.config":                   {field: "group value", after: groupWith(queueName, fromEarliest, limitOf(3))},
 		"quota.principal":                quota(`principal = "*"`, rate),
 		"quota.client_id":                quota(`client_id = "batch"`, rate),
 		"quota.ip":                       quota(`ip = "*"`, "connection_creation_rate = 5000"),

@@ -121,6 +121,7 @@ var (
 	deadKey       = plans.BrokerKey(3, plans.FieldDead, "")
 	pinKey        = topicKey(pinnedTopic, plans.FieldReplicas)
 	quotaKey      = plans.ValueKey(state.Entity{Block: "quota", Name: "User:app"}, "producer_byte_rate")
+	groupKey      = plans.ValueKey(state.GroupEntity("workers"), "consumer.session.timeout.ms")
 	defaultKey    = plans.ValueKey(state.Entity{Block: "broker_defaults"}, "log.retention.ms")
 	absentKey     = plans.AbsentPrincipalKey("User:legacy")
 	// No principal block declares legacyACL.
@@ -226,6 +227,7 @@ var historyEdits = map[string]func(h *history, topic string){
 	"principal absent":         func(h *history, _ string) { h.set(absentKey, "true", "") },
 	"principal consent":        func(h *history, _ string) { h.consent, h.files[absentKey] = !h.consent, "true" },
 	"quota value":              func(h *history, _ string) { h.set(quotaKey, "7200000", "999000000", "") },
+	"group value":              func(h *history, _ string) { h.set(groupKey, "50000", "55000", "") },
 	"broker_defaults value":    func(h *history, _ string) { h.set(defaultKey, "7200000", "999000000", "") },
 	"broker_defaults consent":  func(h *history, _ string) { h.consent = !h.consent },
 	"broker drain":             func(h *history, _ string) { h.set(drainKey, "true", "") },
@@ -265,7 +267,8 @@ func (h *history) change(topics ...string) {
 
 // skipJob merges an edit and undoes it before any job runs. A person can apply it in between.
 func (h *history) skipJob() {
-	field := h.pick("principal acl", "principal absent", "quota value", "scram_credential value", "topic exists")
+	field := h.pick(
+		"principal acl", "principal absent", "quota value", "group value", "scram_credential value", "topic exists")
 	historyEdits[field](h, h.pick(historyTopics...))
 	h.push()
 	if h.IntN(2) == 0 {
@@ -311,7 +314,7 @@ func (h *history) resetPasswordByHand() {
 	h.setPasswordByHand("app", state.ScramSHA512)
 }
 
-// valueBlocks returns the broker_defaults, quota, scram_credential and absent_principal blocks.
+// valueBlocks returns the broker_defaults, quota, group, scram_credential and absent_principal blocks.
 func (h *history) valueBlocks() string {
 	text := fmt.Sprintf(`
 		broker_defaults {
@@ -322,6 +325,9 @@ func (h *history) valueBlocks() string {
 		h.consentTo(defaultKey), defaultKey.Item, cmp.Or(h.files[defaultKey], "null"))
 	if rate := h.files[quotaKey]; rate != "" {
 		text += "quota \"User:app\" { producer_byte_rate = " + rate + " }\n"
+	}
+	if timeout := h.files[groupKey]; timeout != "" {
+		text += groupWith("workers", fmt.Sprintf("%q = %s", groupKey.Item, timeout))
 	}
 	if version := h.files[loginKey]; version != "" {
 		text += loginOf("app", version, fmt.Sprint("allow_cluster_lockout = ", h.consent))
@@ -451,7 +457,7 @@ func (h *history) push() {
 	for _, k := range p.Review.Keys {
 		h.shown[k.Key] = true
 		if k.Revokes() || (k.Field == plans.FieldExists && k.After == plans.Absent) ||
-			((k.Key == quotaKey || k.Key == loginKey) && h.files[k.Key] == "") {
+			(goesWithItsBlock(k.Key) && h.files[k.Key] == "") {
 			h.removed[k.Key] = true
 		}
 	}
@@ -559,7 +565,7 @@ func (h *history) live() (values, map[string][]state.BrokerID) {
 		v[absentKey] = "true"
 	}
 	delete(v, plans.ACLKey(legacyACL))
-	for _, k := range []plans.Key{quotaKey, defaultKey, loginKey} {
+	for _, k := range []plans.Key{quotaKey, groupKey, defaultKey, loginKey} {
 		if value := liveValue(s, k); value != "" {
 			v[k] = value
 		}
@@ -864,10 +870,13 @@ func (h *history) reviewLive() map[plans.Key]bool {
 	return conflicts
 }
 
+// goesWithItsBlock reports whether a job removes a plain value once its block has gone.
+func goesWithItsBlock(k plans.Key) bool { return k == quotaKey || k == groupKey || k == loginKey }
+
 // agrees reports whether the cluster has all that the last applied commit asks of a key.
 func (h *history) agrees(k plans.Key, live values) bool {
 	target, isDeclared := h.target(k)
-	return !isDeclared || live[k] == target || ((k == quotaKey || k == loginKey) && target == "")
+	return !isDeclared || live[k] == target || (goesWithItsBlock(k) && target == "")
 }
 
 // checkRemainder checks that a finished job and drift name the same open changes, and that no conflict is forgotten.
