@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -245,6 +246,11 @@ func (tr *experiment) followAdvice(last *command) {
 		advice := ""
 		if last != nil && last.exitCode != 0 {
 			advice = adviceIn(last.output.String())
+		}
+		hasDeadBroker := slices.ContainsFunc(slices.Collect(maps.Values(tr.request.brokers)),
+			func(b brokerRequest) bool { return b.dead })
+		if advice == "elect" && hasDeadBroker {
+			advice = "" // The retry is meant for brokers that return. For a dead one, elect advises an apply.
 		}
 		if advice == "" {
 			tr.removeThrottlesByHand()
