@@ -154,6 +154,14 @@ func (acls ResourceACLs) Allow(principal string, op Operation) bool {
 	return slices.ContainsFunc(acls, func(acl ACL) bool { return acls.takesEffect(acl, principal, op) })
 }
 
+// WorksFrom reports whether a principal's client can do an operation from a host. It also needs Describe, to look the
+// resource up.
+func (acls ResourceACLs) WorksFrom(host, principal string, op Operation) bool {
+	return lists.All([]Operation{op, OpDescribe}, func(needed Operation) bool {
+		return acls.Decide(Attempt{Principal: principal, Host: host, Operation: needed}) == Allowed
+	})
+}
+
 // Principals returns the principals that have an ALLOW rule for an operation, unless a DENY rule overrides that rule.
 // The result is sorted and never nil.
 func (acls ResourceACLs) Principals(op Operation) []string {

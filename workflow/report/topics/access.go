@@ -58,15 +58,10 @@ func (o Options) accessTo(topic string, op state.Operation, permissions *state.A
 // grantedAccess returns what the hosts and DENY rules of acls leave of a grant. As in state.ResourceACLs.Allow, only
 // the hosts that the rules name need to be tried.
 func grantedAccess(acls state.ResourceACLs, principal string, op state.Operation) Access {
-	worksFrom := func(host string) bool {
-		return lists.All([]state.Operation{op, state.OpDescribe}, func(needed state.Operation) bool {
-			return acls.Decide(state.Attempt{Principal: principal, Host: host, Operation: needed}) == state.Allowed
-		})
-	}
-	worksFromItsHost := func(acl state.ACL) bool { return worksFrom(acl.Host) }
+	worksFromItsHost := func(acl state.ACL) bool { return acls.WorksFrom(acl.Host, principal, op) }
 	isHarmless := func(acl state.ACL) bool { return !acl.Deny || worksFromItsHost(acl) }
 	switch {
-	case worksFrom(state.Wildcard) && lists.All(acls, isHarmless):
+	case acls.WorksFrom(state.Wildcard, principal, op) && lists.All(acls, isHarmless):
 		return Allowed
 	case slices.ContainsFunc(acls, worksFromItsHost):
 		return SomeHosts
