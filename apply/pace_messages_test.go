@@ -30,7 +30,7 @@ func TestARisingRateGivesNoTimeLeft(t *testing.T) {
 func TestCopiesThatYieldToProducersNameTheLimit(t *testing.T) {
 	t.Parallel()
 	l, d := newBusyDrainLab(t, 1000*mb, mb, 50*mb)
-	l.after(10*time.Second, func() { l.SetLink(5 * mb) })
+	l.after(10*time.Second, func() { l.SetLink(4 * mb) })
 	l.applyFor(3*time.Minute, l.plan(d))
 	assert.Regexp(t, "not catching up.*raise max_write_delay", l.eventLog())
 }

@@ -45,7 +45,7 @@ func newLowestRateLab(t *testing.T, size int64) (*lab, *config.Desired) {
 
 func TestNoWriteStallsWhenACopyEndsAtTheGatesLowestRate(t *testing.T) {
 	t.Parallel()
-	l, d := newLowestRateLab(t, 40*mb)
+	l, d := newLowestRateLab(t, 80*mb)
 	l.mustApply(d)
 	l.expectMessage("has copied at the lowest rate")
 	l.expectNoStall()

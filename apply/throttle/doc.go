@@ -21,27 +21,26 @@
 // # Choosing a broker's rate
 //
 // A broker's write delay is how long producers wait for the broker. The limit is the delay before the copies, plus
-// max_write_delay. The rate is steered so that the delay stays at a target below the limit, as in delay-based
-// congestion control:
+// max_write_delay. Single readings are erratic: even at a good rate, one in five is above the limit. But their mean
+// rises steadily with the rate, so the mean steers. A run starts at 5 MB/s, and then follows two rules:
 //
-//  1. Slow start: from 2 MB/s, the rate grows every second while the delay stays low. A broker is on a ramp while its
-//     rate changes every second, and otherwise at rest.
-//  2. Congestion avoidance: at rest, the rate changes every 20 s. It rises if the delay is well below the target, and
-//     falls if the delay is above the target. In between, it stays the same.
-//  3. Multiplicative decrease: if the delay exceeds the limit, the rate is cut at once.
-//  4. Pause: a cut on a ramp, or a second cut within 30 s, also pauses the copies until the producers' queues have
-//     drained. During the pause, the rate halves every 2 s. Slow start usually follows.
-//  5. For 30 s after a cut, the target can be lower. Suppose that a broker once copied 100 MB/s within the limit, and
-//     is now cut to 20 MB/s. Clients must be using the bandwidth that was spare before. With so little to spare, the
-//     producers' queues drain only if the delay stays well below the usual target.
+//  1. The rate moves to where the mean delay would be 0.4 of max_write_delay. Twice the rate is assumed to cause four
+//     times the delay, so the new rate is the mean rate times √(0.4 / mean delay). For example, a broker has copied
+//     8 MB/s, and its writes took 10 ms longer than before. With a max_write_delay of 100 ms, its new rate is
+//     8 × √(0.4 / 0.1) = 16 MB/s. If they took 90 ms longer, the new rate is 5.3 MB/s. A broker that has more time left
+//     than the others gets up to a fifth more, and one with less time left up to a sixth less.
+//  2. If readings above the limit follow each other, and add up to 15 times max_write_delay, the rate is cut. It halves
+//     each second until a reading is within the limit. It then returns to two thirds of what it was.
+//
+// A broker is on a ramp at the start, after a cut, and while its mean delay is far from the target. Its rate then
+// changes every second. Otherwise it is at rest, and its rate changes at most every 20 seconds.
 //
 // A rate only grows while the copies use it, and stays between 100 kB/s and the max rate. A run that stops leaves
 // at least UnwatchedRate, so that the end of a copy does not stall writes.
 //
 // # Files
 //
-//	control.go  the algorithm above; read it first
-//	phase.go    the phases of a broker, and the transitions between them
+//	control.go  the rules above; read it first
 //	lists.go    a copy, and its entries in the lists
 //	rates.go    how many bytes per second each throttle must let through
 //	quota.go    the value of one throttle, and when it is worth a throttle update

@@ -110,12 +110,12 @@ var awaitedAtGate = map[string]string{
 // Limit returns what limits the copies that run now. Brokers can have different limits, so it returns the first of
 // [ByProducers], [BySlowStart] and [ByThrottle] that applies to any broker. With ByProducers, it also returns the
 // brokers. It returns "" if none of the three applies, as when links or disks are the bottleneck.
-func (r *Rates) Limit(now time.Time) (limit Limit, slowed []state.BrokerID) {
+func (r *Rates) Limit() (limit Limit, slowed []state.BrokerID) {
 	var isAnyRising, isAnyAtMaxRate bool
 	for id, b := range r.brokers {
 		switch {
 		case b.usableRate() == 0: // It copies nothing.
-		case r.isKeptBelowMaxRate(b) && b.yieldsToProducers(now):
+		case r.isKeptBelowMaxRate(b) && !b.isCalm():
 			slowed = append(slowed, id)
 		case r.isKeptBelowMaxRate(b) && b.isRising:
 			isAnyRising = true
@@ -133,17 +133,6 @@ func (r *Rates) Limit(now time.Time) (limit Limit, slowed []state.BrokerID) {
 		return ByThrottle, nil
 	}
 	return "", nil
-}
-
-// yieldsToProducers reports whether the write delay is the reason why a broker's rate is not higher. A low delay does
-// not rule that out, because a cut of the rate soon brings the delay down. So a recent cut counts as well, unless the
-// rate is rising again.
-func (b *broker) yieldsToProducers(now time.Time) bool {
-	if !b.isCalm() {
-		return true
-	}
-	wasCutRecently := now.Sub(b.cutAt) < relapseTime
-	return wasCutRecently && !b.isRising
 }
 
 // copiesAtMaxRate reports whether a broker's rate is the max rate, and its measured throughput comes close to it.
@@ -180,11 +169,10 @@ func (r *Rates) AtLowestRate(now time.Time, atLeast time.Duration) (ids []state.
 	return ids
 }
 
-// AllAtLowestRate reports whether no broker copies much faster than the lowest rate. A paused broker has the lowest
-// throttles, whatever its rate is.
+// AllAtLowestRate reports whether no broker copies much faster than the lowest rate.
 func (r *Rates) AllAtLowestRate() bool {
 	for _, b := range r.brokers {
-		if !b.paused && b.usableRate() > recoveredRate {
+		if b.usableRate() > recoveredRate {
 			return false
 		}
 	}

@@ -16,18 +16,12 @@ type demand struct {
 	backlog float64 // the rate for the records that the partitions already have
 	live    float64 // the rate at which producers write new records
 
-	standby bool      // the broker would only send if it became a leader
-	paused  bool      // the throttle should be as low as possible for now
-	ramping bool      // the rate for the backlog changes every second
-	cutAt   time.Time // when a high write delay last cut the rate for the backlog
+	standby bool // the broker would only send if it became a leader
+	ramping bool // the rate for the backlog changes every second
+	wasCut  bool // a high write delay has cut the rate for the backlog at some time
 }
 
-func (d demand) total() float64 {
-	if d.paused {
-		return 0
-	}
-	return d.backlog + d.live
-}
+func (d demand) total() float64 { return d.backlog + d.live }
 
 // lowest returns the lowest throttle with which the copies still finish. No throttle is set lower, because
 // a run that is killed leaves its last value in place.
@@ -35,11 +29,10 @@ func (d demand) lowest() float64 { return min(d.backlog, minRate) + d.live }
 
 // quota is one throttle of one broker.
 type quota struct {
-	value     float64 // 0 until it is first chosen
-	demanded  series  // bytes that should have passed
-	last      demand  // the demand that was noted last
-	copied    series  // measured growth of the copies: backlog plus live writes, minus what retention deletes
-	updatedAt time.Time
+	value    float64 // 0 until it is first chosen
+	demanded series  // bytes that should have passed
+	last     demand  // the demand that was noted last
+	copied   series  // measured growth of the copies: backlog plus live writes, minus what retention deletes
 }
 
 // next adds a demand to the quota's history, and returns the throttle that meets it. It does not set q.value.
@@ -48,7 +41,7 @@ type quota struct {
 func (q *quota) next(now time.Time, want demand) float64 {
 	q.noteDemand(now, want)
 	value := want.total()
-	if want.ramping && !want.paused {
+	if want.ramping {
 		value = q.onRamp(now, want)
 	}
 	return max(value, want.lowest())
@@ -83,17 +76,16 @@ func (q *quota) onRamp(now time.Time, want demand) float64 {
 	pastBytes, pastSeconds := q.demanded.lastOf(pastWindow)
 	// Until the first cut, assume that all demanded bytes have passed. A cut shows that copies can delay the producers,
 	// so from then on, use the measured bytes to keep bursts small.
-	wasCut := !want.cutAt.IsZero()
 	isMeasured := len(q.copied) > 1
-	if wasCut && isMeasured {
+	if want.wasCut && isMeasured {
 		pastBytes = q.estimatePassed(now, want, pastBytes, pastSeconds)
 	}
 	nextBytes := want.total() * rampInterval.Seconds()
 	return (pastBytes + nextBytes) / (pastSeconds + rampInterval.Seconds())
 }
 
-// estimatePassed estimates how many bytes Kafka has counted in the last pastSeconds. The result is between half of
-// demandedBytes and all of them.
+// estimatePassed estimates how many bytes Kafka has counted in the last pastSeconds. The result is at most
+// demandedBytes.
 //
 // Copies can run slower than demanded, so the estimate can be wrong in two ways. Say that 6 MB have passed:
 //   - An estimate of 10 MB makes the throttle too high, which releases the other 4 MB in one burst.
@@ -115,34 +107,33 @@ func (q *quota) estimatePassed(now time.Time, want demand, demandedBytes, pastSe
 	// producers write. So add all live writes, even if that counts some of them twice.
 	hiddenLiveWrites := pastSeconds * want.live
 	passed := measuredBytes + backlogSince + hiddenLiveWrites
-	// want.live is only an estimate, so the sum can still be too low. Half of the demand is a rough lower bound.
-	return min(demandedBytes, max(passed, demandedBytes/2))
+	// want.live is only an estimate, so the sum can still be too low. Half of the present demand is a rough lower bound.
+	return min(demandedBytes, max(passed, pastSeconds*want.total()/2))
 }
 
-// isUrgent reports whether a new value must replace q.value at once. There are three reasons:
+// isUrgent reports whether a new value must replace q.value at once. There are two reasons:
 //   - With q.value, the copies would not end.
-//   - A high write delay has cut or paused the copies.
 //   - q.value is far from the new value. This does not count on a ramp.
 func (q *quota) isUrgent(value float64, want demand) bool {
-	isCutOrPaused := want.paused || want.cutAt.After(q.updatedAt)
-	isClearlyLower := value < q.value && q.isWorthUpdating(value, want)
-	mustSlowDown := isCutOrPaused && isClearlyLower
 	isFarTooHigh := q.value > 1.5*value
 	isFarTooLow := q.value-want.live < (value-want.live)/2 // the backlog gets less than half of its rate
 	isFarOff := isFarTooHigh || isFarTooLow
 	wouldNotEnd := q.value < want.lowest()
-	return wouldNotEnd || mustSlowDown || (isFarOff && !want.ramping)
+	return wouldNotEnd || (isFarOff && !want.ramping)
 }
 
 // isWorthUpdating reports whether a new value differs enough from the present one. The rate of live writes
 // is only an estimate, so a throttle can stay slightly too high when that rate falls.
 func (q *quota) isWorthUpdating(value float64, want demand) bool {
 	tolerance := leastChange * want.backlog
+	if want.ramping { // The error of the whole window falls on the next second.
+		tolerance /= 3
+	}
 	liveRateError := 0.1 * want.live
 	// The backlog and the live writes share one throttle. If the throttle allows for 10 MB/s of live writes and only
 	// 9 MB/s come, the backlog is copied 1 MB/s faster. Such a speedup is harmless up to a quarter of the backlog's rate,
-	// or up to the low rate at which slow start begins.
-	harmlessSpeedup := max(0.25*want.backlog, firstRate)
+	// or up to 2 MB/s.
+	harmlessSpeedup := max(0.25*want.backlog, 2_000_000)
 	harmlessExcess := min(liveRateError, harmlessSpeedup)
 	mustRise := value > q.value+tolerance
 	mustFall := value < q.value-tolerance-harmlessExcess

@@ -83,9 +83,8 @@ type Window struct {
 	// Rates has the bytes per second at which each broker copies now. If it is nil, all copy at Limits.Rate. It is
 	// ignored if there is no throttle.
 	Rates []int64
-	// SingleCopyRates has the bytes per second of each broker that apply has slowed down to protect its producers.
-	// Such a broker gets one large copy at a time (see waitsForSingleCopy). The other brokers have 0. It can be nil.
-	SingleCopyRates []int64
+	// CopyLimits has an entry for each broker. It can be nil.
+	CopyLimits []CopyLimit
 	// ReceiveRates and SendRates have the bytes per second that each broker was measured to reach, or 0 if
 	// that is unknown. They decide whether a copy ends before the deadline. Both can be nil.
 	ReceiveRates, SendRates []int64
@@ -96,6 +95,14 @@ type Window struct {
 	movesInFlight int
 	// candidates is the memory for the result of withFreeSlots.
 	candidates []int
+}
+
+// CopyLimit restricts a broker that apply has slowed down to protect its producers. The zero value restricts nothing.
+type CopyLimit struct {
+	// Copies is how many large copies the broker can have in each direction.
+	Copies int
+	// Rate is the bytes per second that it really copies.
+	Rate int64
 }
 
 // transfers sums up the copies in flight in one direction: those that a broker receives, or those
@@ -425,22 +432,22 @@ func (w *Window) canTakeLarge(m *Move, b int32, t *transfers, newCopies int) boo
 		// An emergency does not wait for less urgent copies. It ignores the limits, and can starve those copies.
 		// It only has to copy faster than its own producers write.
 		return t.shareWith(m, w.rate(b)) > float64(m.WriteRate)
-	case w.waitsForSingleCopy(b, t), t.starvesAnyCopy(m, w.rate(b)):
+	case w.isAtCopyLimit(b, t), t.starvesAnyCopy(m, w.rate(b)):
 		return false
 	}
 	addedBytes := int64(newCopies) * m.size()
 	return t.largeCopies+newCopies <= w.Limits.PerBroker && t.bytes+addedBytes <= w.Limits.Bytes
 }
 
-// waitsForSingleCopy reports whether a slowed broker must first finish its copies in flight. A second large copy would
-// not make such a broker faster. The wait ends when at most one round of work is left, so that the broker is not idle
-// between two copies. For example, at 2 MB/s and with rounds of 1 s, the next copy can start when 2 MB are left.
-func (w *Window) waitsForSingleCopy(b int32, t *transfers) bool {
-	if w.SingleCopyRates == nil || w.SingleCopyRates[b] == 0 {
+// isAtCopyLimit reports whether a slowed broker must first finish its copies in flight. The wait ends when at most one
+// round of work is left, so that the broker is not idle between two copies. For example, at 2 MB/s and with rounds of
+// 1 s, the next copy can start when 2 MB are left.
+func (w *Window) isAtCopyLimit(b int32, t *transfers) bool {
+	if w.CopyLimits == nil || w.CopyLimits[b].Copies == 0 {
 		return false
 	}
-	oneRoundOfWork := float64(w.SingleCopyRates[b]) * w.roundSeconds()
-	return float64(t.bytes) > oneRoundOfWork
+	oneRoundOfWork := float64(w.CopyLimits[b].Rate) * w.roundSeconds()
+	return t.largeCopies >= w.CopyLimits[b].Copies && float64(t.bytes) > oneRoundOfWork
 }
 
 // isIdle reports whether a broker has no bytes left to receive. A copy of unknown size counts as 0 bytes.

@@ -180,16 +180,23 @@ func TestASlowedBrokerGetsFewerCopies(t *testing.T) {
 	}
 }
 
+func TestASlowedBrokerGetsNoMoreCopiesThanItsLimit(t *testing.T) {
+	w := NewWindow(limits, 4)
+	w.CopyLimits = []CopyLimit{{Copies: 2, Rate: 1000}, {}, {}, {}}
+	assert.Len(t, w.Start([]*Move{copyOf(gb, 0, 1), copyOf(gb, 0, 2), copyOf(gb, 0, 3)}), 2)
+}
+
 func TestTheNextSingleCopyStartsInTheLastRound(t *testing.T) {
+	single := CopyLimit{Copies: 1, Rate: 1000}
 	for left, want := range map[int64]int{1000: 1, 1001: 0} {
 		t.Run(fmt.Sprintf("left=%v", left), func(t *testing.T) {
-			for _, brokers := range [][]int64{{1000, 0, 0, 0}, {0, 1000, 0, 0}} {
+			for _, brokers := range [][]CopyLimit{{single, {}, {}, {}}, {{}, single, {}, {}}} {
 				w := NewWindow(limits, 4)
-				w.SingleCopyRates = brokers
+				w.CopyLimits = brokers
 				running := copyOf(gb, 0, 1)
 				running.Arrived = gb - left
 				w.Add(running)
-				next := map[bool]*Move{true: copyOf(gb, 0, 2), false: copyOf(gb, 3, 1)}[brokers[0] > 0]
+				next := map[bool]*Move{true: copyOf(gb, 0, 2), false: copyOf(gb, 3, 1)}[brokers[0] == single]
 				assert.Len(t, w.Start([]*Move{next, next}), want, "%v, with %d bytes left", brokers, left)
 			}
 		})

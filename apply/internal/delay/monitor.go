@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -26,12 +25,6 @@ func (r Reading) Ratio() float64 {
 	return float64(r.Delay-r.Before) / float64(r.Limit-r.Before)
 }
 
-func (r Reading) exceedsLimit() bool { return r.Ratio() > 1 }
-
-// NearLimit is the [Reading.Ratio] above which producers are probably queueing. It is below 1 because the measured
-// delay can stop rising before it reaches the limit, while the queue inside the producers still grows.
-const NearLimit = 0.7
-
 // Monitor follows the write delay of brokers.
 type Monitor struct {
 	cluster  Cluster
@@ -48,7 +41,6 @@ type Monitor struct {
 	baseline           map[state.BrokerID]time.Duration
 	medianBaseline     time.Duration                    // used for brokers without their own
 	shortestRoundTrips map[state.BrokerID]time.Duration // by leader
-	last               map[state.BrokerID]Reading       // the last result of Measure
 }
 
 const (
@@ -56,9 +48,6 @@ const (
 	idleProbeEvery = 5 * time.Second
 	baselineProbes = 7
 	idleProbes     = 3 // the baseline ends early if this many probes see no write
-	// confirmFor is how long Measure keeps probing a delay that has just exceeded its limit. Throttled copies run
-	// in bursts of half a second, and a JVM pauses, so one probe says little.
-	confirmFor = 1200 * time.Millisecond
 )
 
 // ErrNoFollowers means that the brokers have no partition whose delay could be measured.
@@ -157,57 +146,33 @@ func (m *Monitor) Due() bool {
 // Measure returns a reading for each of the brokers that has a partition to measure. If no broker has one, it returns
 // no readings and no error. It returns an error if no leader reports its offsets.
 //
-// The call takes as long as the longest delay, or more than a second if a delay has just exceeded its limit.
+// The call takes as long as the longest delay. If a leader has just begun to respond late, Measure probes once more. A
+// broker that pauses does so at any rate, whereas a queue is still there in the second probe.
 func (m *Monitor) Measure(
 	ctx context.Context, snapshot *state.Snapshot, brokers []state.BrokerID,
 ) (map[state.BrokerID]Reading, error) {
-	confirmUntil := m.clock.Now().Add(confirmFor)
+	latenessBefore := m.link.lateness
 	readings, err := m.probe(ctx, snapshot, brokers)
-	if err == nil {
-		err = m.confirmHighDelays(ctx, snapshot, brokers, readings, confirmUntil)
+	if err == nil && m.hasNewLateLeader(latenessBefore) {
+		var again map[state.BrokerID]Reading
+		again, err = m.probe(ctx, snapshot, brokers)
+		maps.Copy(readings, again) // A broker that cannot be measured again keeps its first reading.
 	}
 	if err != nil && !errors.Is(err, ErrNoFollowers) {
 		return nil, err
 	}
-	m.last = readings
 	return readings, nil
 }
 
-// confirmHighDelays keeps a pause of a broker or a short burst from being taken for a queue. If a delay in readings has
-// just exceeded its limit, confirmHighDelays probes again until the given time, and updates that reading in place.
-//
-// The reading stays above the limit unless a probe finds the delay at or below [NearLimit]. For example, with the
-// baseline 0 and the limit 100 ms, the delays 150, 80, 80 give a reading of 150 ms, but 150, 80, 20 give 20 ms.
-func (m *Monitor) confirmHighDelays(
-	ctx context.Context, snapshot *state.Snapshot, brokers []state.BrokerID,
-	readings map[state.BrokerID]Reading, until time.Time,
-) error {
-	// If m.last lacks a broker, the zero Reading takes its place, and that is not above its limit.
-	unconfirmed := lists.Filter(brokers, func(id state.BrokerID) bool {
-		return readings[id].exceedsLimit() && !m.last[id].exceedsLimit()
-	})
-	// The loop needs no pause, because each probe lasts as long as the high delay that it measures.
-	for len(unconfirmed) > 0 && m.clock.Now().Before(until) {
-		again, err := m.probe(ctx, snapshot, brokers)
-		if err != nil {
-			return err
+// hasNewLateLeader reports whether a leader has responded late to the last probe, and had not before. Late means by a
+// quarter of max_write_delay.
+func (m *Monitor) hasNewLateLeader(before map[state.BrokerID]time.Duration) bool {
+	for id, lateness := range m.link.lateness {
+		if late := m.link.discounts[id] + m.allowed/4; lateness > late && before[id] <= late {
+			return true
 		}
-		var stillHigh []state.BrokerID
-		for _, id := range unconfirmed {
-			switch r, measured := again[id]; {
-			case !measured: // Nothing shows that the delay is gone, so the high reading is final.
-			case r.exceedsLimit():
-				readings[id] = r
-				stillHigh = append(stillHigh, id)
-			case r.Ratio() > NearLimit: // Producers are probably still queueing, so the earlier, higher reading stays.
-				stillHigh = append(stillHigh, id)
-			default: // The delay is gone.
-				readings[id] = r
-			}
-		}
-		unconfirmed = stillHigh
 	}
-	return nil
+	return false
 }
 
 // before returns the delay of a broker before the copies.
@@ -245,9 +210,7 @@ func (m *Monitor) probe(
 	}
 	m.isOverQuota = measured.isOverQuota
 	m.sampler.note(m.probedAt, measured)
-	// A delay counts as harmless if it uses at most a quarter of max_write_delay. See attribution.
-	harmless := m.medianBaseline + m.allowed/4
-	delays := m.causes.addProbe(measured.delays, partitions, harmless)
+	delays := m.causes.addProbe(measured.delays, partitions, m.harmless())
 	m.addLateResponses(delays, measured.roundTrips)
 	readings := map[state.BrokerID]Reading{}
 	for _, id := range brokers {
@@ -256,6 +219,14 @@ func (m *Monitor) probe(
 		}
 	}
 	return readings, nil
+}
+
+// harmless returns the highest delay that counts for a broker that does not cause it. See attribution.
+func (m *Monitor) harmless() time.Duration {
+	if m.baseline == nil { // The usual delay is not known yet, so it needs room.
+		return m.allowed / 4
+	}
+	return m.medianBaseline + m.allowed/10 // With such a delay, a rate can still double.
 }
 
 // probeTimeout returns how long a probe waits for a high watermark: four times the highest limit of the brokers, but

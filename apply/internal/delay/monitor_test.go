@@ -150,7 +150,7 @@ func TestASlowBrokerLeavesTheOthersRoomToSpeedUp(t *testing.T) {
 					assert.GreaterOrEqual(t, r.Delay, delay, "broker %d, %v", id, r)
 				}
 				if id != 3 {
-					assert.LessOrEqual(t, r.Ratio(), 0.3, "broker %d, %v", id, r)
+					assert.LessOrEqual(t, r.Ratio(), 0.15, "broker %d, %v", id, r)
 				}
 			}
 		})
@@ -237,8 +237,8 @@ func TestALeaderThatRespondsLateRaisesOnlyItsOwnDelay(t *testing.T) {
 	}
 }
 
-func TestADelayAboveItsLimitCountsIfItStaysNearIt(t *testing.T) {
-	for afterwards, counts := range map[time.Duration]bool{20 * ms: false, 85 * ms: true, 150 * ms: true} {
+func TestALateResponseCountsIfTheNextOneIsLateToo(t *testing.T) {
+	for afterwards, counts := range map[time.Duration]bool{20 * ms: false, 150 * ms: true} {
 		t.Run(fmt.Sprintf("afterwards=%v", afterwards), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var began time.Time
@@ -260,6 +260,24 @@ func TestADelayAboveItsLimitCountsIfItStaysNearIt(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOnlyALeaderThatHasJustBegunToRespondLateIsAskedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		responseTime := ms
+		w := latentCluster{newFakeCluster(12), func(state.BrokerID) time.Duration { return responseTime }}
+		m := NewMonitor(w, w, true, 100*ms)
+		require.NoError(t, m.MeasureBaseline(t.Context(), w.Snapshot, allBrokers))
+		measure := func() time.Duration {
+			began := time.Now()
+			_, err := m.Measure(t.Context(), w.Snapshot, allBrokers)
+			require.NoError(t, err)
+			return time.Since(began)
+		}
+		responseTime = 50 * ms
+		first := measure()
+		assert.Equal(t, 2*measure(), first)
+	})
 }
 
 func TestTheLimitIsAboveTheDelayBeforeTheCopies(t *testing.T) {
@@ -291,27 +309,6 @@ func TestPartitionsAreMeasuredWhileTheyAreCopied(t *testing.T) {
 	}
 	f.delays[3] = 200 * ms
 	assert.Equal(t, "[3]", f.slowBrokers(t, m))
-}
-
-// recoveringClock is a clock that clears the delays of all brokers once the time until has passed.
-type recoveringClock struct {
-	*fakeCluster
-	until time.Time
-}
-
-func (p recoveringClock) Sleep(ctx context.Context, d time.Duration) error {
-	if p.now.After(p.until) {
-		clear(p.delays)
-	}
-	return p.fakeCluster.Sleep(ctx, d)
-}
-
-func TestOnePauseIsNotADelay(t *testing.T) {
-	f := newFakeCluster(12)
-	m := f.monitor(t)
-	f.delays[3] = time.Hour
-	m.clock = recoveringClock{f, f.now.Add(300 * ms)}
-	assert.Equal(t, "[]", f.slowBrokers(t, m))
 }
 
 func TestOneBusyPartitionIsFoundAmongManyIdleOnes(t *testing.T) {
@@ -419,22 +416,6 @@ func TestTheDelayOfAStalledBrokerIsASecondUnderALowLimit(t *testing.T) {
 	assert.Equal(t, time.Second, readings[3].Delay)
 }
 
-func TestOnlyADelayThatHasJustExceededItsLimitIsMeasuredAgain(t *testing.T) {
-	for delay, again := range map[time.Duration]bool{50 * ms: false, 80 * ms: false, 150 * ms: true} {
-		t.Run(fmt.Sprintf("delay=%v", delay), func(t *testing.T) {
-			f := newFakeCluster(12)
-			m := f.monitor(t)
-			f.delays[3] = delay
-			began := f.now
-			f.slowBrokers(t, m)
-			assert.Equal(t, again, f.now.Sub(began) >= confirmFor)
-			began = f.now
-			f.slowBrokers(t, m)
-			assert.Less(t, f.now.Sub(began), confirmFor)
-		})
-	}
-}
-
 func TestAMeasurementFailsUnlessThereIsNothingToMeasure(t *testing.T) {
 	f := newFakeCluster(12)
 	m := f.monitor(t)
@@ -473,27 +454,6 @@ func TestWhenAMeasurementIsDue(t *testing.T) {
 			assert.Equal(t, c.due, m.Due())
 		})
 	}
-}
-
-func TestAReadingHasTheLatestDelayAboveTheLimit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var began time.Time
-		w := latentCluster{newFakeCluster(12), func(state.BrokerID) time.Duration {
-			switch {
-			case began.IsZero():
-				return ms
-			case time.Since(began) < 100*ms:
-				return ms + 150*ms
-			}
-			return ms + 300*ms
-		}}
-		m := NewMonitor(w, w, true, 100*ms)
-		require.NoError(t, m.MeasureBaseline(t.Context(), w.Snapshot, allBrokers))
-		began = time.Now()
-		readings, err := m.Measure(t.Context(), w.Snapshot, allBrokers)
-		require.NoError(t, err)
-		assert.Equal(t, 300*ms, readings[3].Delay)
-	})
 }
 
 func TestAResponseIsLateComparedWithTheQuickestOneSoFar(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 )
 
 // This file counts the bytes that each broker has sent and received for the copies of this run. The throttles
-// compare these totals over time to learn how fast each broker copies.
+// compare these totals over time to learn how fast each broker copies. It also counts the bytes that are left.
 
 // updateTotals adds the progress that the latest reading has found to m.received and m.sent.
 func (m *meter) updateTotals() {
@@ -57,6 +57,26 @@ func (m *move) copiedTo(receiver state.BrokerID) int64 {
 	// The copy is complete, but the last reading may have seen only a part of it.
 	fullSize := m.remaining.Bytes // Bytes is the size of a whole copy, however much of it has arrived.
 	return max(lastReadSize, fullSize)
+}
+
+// bytesLeft returns how much each broker must still receive or send, whichever is more.
+func (m *meter) bytesLeft() map[state.BrokerID]int64 {
+	toReceive, toSend := make([]int64, len(m.brokers)), make([]int64, len(m.brokers))
+	for mv := range m.queue.all() {
+		if mv.Finished() || mv.remaining.Source == schedule.None {
+			continue
+		}
+		perCopy := max(mv.bytesPerCopy()-mv.arrivedPerCopy(), 0)
+		for _, receiver := range mv.remaining.To {
+			toReceive[receiver] += perCopy
+			toSend[mv.remaining.Source] += perCopy
+		}
+	}
+	left := map[state.BrokerID]int64{}
+	for i, id := range m.brokers {
+		left[id] = max(toReceive[i], toSend[i])
+	}
+	return left
 }
 
 // totalsByThrottle returns two totals for each broker. The key of its follower throttle has the bytes received, and

@@ -148,7 +148,7 @@ func (t *throttles) keepEarlierRates(wanted temporary.Wanted, uses rateUses) {
 
 // shareRate handles a rate that copies of both runs use. This run's rate applies until the run stops.
 func (t *throttles) shareRate(wanted temporary.Wanted, key temporary.Key, earlier int64) {
-	t.afterCut[key] = t.rates.AfterCut(key) // wantCappedRate still needs this after this run's copies have ended.
+	t.lowered[key] = t.rates.Lowered(key) // wantCappedRate still needs this after this run's copies have ended.
 	if !t.session.Stopping {
 		return
 	}
@@ -160,10 +160,10 @@ func (t *throttles) shareRate(wanted temporary.Wanted, key temporary.Key, earlie
 	wanted[key] = t.wantCappedRate(key, min(earlier, thisRunsRate))
 }
 
-// wantCappedRate returns the request for a rate, without undoing a cut. A cut is when this run lowers a rate because of
-// a high write delay. For example, after a cut to 10 MB/s, an earlier rate of 50 MB/s comes back as only 10 MB/s.
+// wantCappedRate returns the request for a rate, but stays below a rate that this run has lowered because of the write
+// delay. For example, after a fall to 10 MB/s, an earlier rate of 50 MB/s comes back as only 10 MB/s.
 func (t *throttles) wantCappedRate(key temporary.Key, rate int64) temporary.Want {
-	if limit := t.afterCut[key]; limit > 0 {
+	if limit := t.lowered[key]; limit > 0 {
 		rate = min(rate, limit)
 	}
 	return temporary.Want{Value: strconv.FormatInt(rate, 10)}

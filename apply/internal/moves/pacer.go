@@ -153,11 +153,8 @@ func (p *pacer) steer(rates *throttle.Rates) {
 		p.startsAgain = false
 		rates.StartAgain(now, readings)
 	}
-	if p.testsLink {
-		rates.Steer(now, aboveLimit(readings, copying))
-	} else {
-		rates.Steer(now, readings)
-	}
+	rates.SetBraking(p.testsLink)
+	rates.Steer(now, readings)
 	if p.monitor.IsOverQuota() && p.monitor.SeesProducers() && !p.warnedOfQuota {
 		p.warnedOfQuota = true
 		p.session.Warn("A quota delays ballast's own requests, so it measures the write delay less often and less exactly. " +
@@ -174,7 +171,7 @@ func (p *pacer) steer(rates *throttle.Rates) {
 func (p *pacer) checkLink(rates *throttle.Rates) {
 	discounted, isSuspect := p.monitor.CheckLink(p.session.ReadCtx, rates.AllAtLowestRate())
 	now := p.session.Clock.Now()
-	switch limit, _ := rates.Limit(now); {
+	switch limit, _ := rates.Limit(); {
 	case discounted > 0:
 		p.testsLink, p.startsAgain, p.nextLinkTest = false, true, now
 		p.session.Warn("All brokers respond %d ms later than before, even at the lowest rate. "+
@@ -185,17 +182,6 @@ func (p *pacer) checkLink(rates *throttle.Rates) {
 	case limit == throttle.ByProducers && !now.Before(p.nextLinkTest):
 		p.testsLink, p.nextLinkTest = true, now.Add(linkTestEvery)
 	}
-}
-
-// aboveLimit returns readings that make the rates of all given brokers fall.
-func aboveLimit(readings map[state.BrokerID]delay.Reading, brokers []state.BrokerID) map[state.BrokerID]delay.Reading {
-	raised := map[state.BrokerID]delay.Reading{}
-	for _, id := range brokers {
-		r := readings[id]
-		r.Delay = max(r.Delay, r.Limit+1)
-		raised[id] = r
-	}
-	return raised
 }
 
 // warnOfLowestRate warns of the brokers that have been at the lowest rate for lowestRateFor. It warns of a
@@ -237,7 +223,7 @@ func (p *pacer) addToReport(readings map[state.BrokerID]delay.Reading, lasted ti
 	if p.writeDelay == nil {
 		p.writeDelay = &throttle.Report{Before: p.monitor.Baseline().Seconds()}
 	}
-	_, slowed := p.throttles.rates.Limit(p.session.Clock.Now())
+	_, slowed := p.throttles.rates.Limit()
 	p.writeDelay.Add(slowest, lasted, slowed)
 }
 
@@ -279,7 +265,7 @@ func (p *pacer) limitOfRates() (throttle.Limit, []state.BrokerID) {
 	if p.throttles.rates == nil {
 		return "", nil
 	}
-	return p.throttles.rates.Limit(p.session.Clock.Now())
+	return p.throttles.rates.Limit()
 }
 
 func (p *pacer) isSpeedingUp() bool {

@@ -145,6 +145,7 @@ func TestAHighWriteDelaySlowsTheCopiesAndIsReported(t *testing.T) {
 	f.measureAfter(time.Second)
 	f.producers.delay = time.Hour
 	f.measureAfter(time.Second)
+	f.measureAfter(time.Second)
 	assert.Less(t, f.kind.throttles.rates.Of(1), before, "it is slower")
 	pace, report := f.pacer.pace(), f.kind.WriteDelay()
 	assert.Equal(t, new(1.0), pace.WriteDelay)
@@ -398,9 +399,10 @@ func (withoutOffsets) PartitionOffsets(
 	return nil, errors.New("no offsets")
 }
 
-// cutFor returns the rate of a broker after a write delay far above its limit.
+// cutFor returns the rate of a broker after the first step of a cut.
 func cutFor(f *Fixture, rates *throttle.Rates, id state.BrokerID) int64 {
-	rates.Steer(f.View.At, map[state.BrokerID]delay.Reading{id: {Delay: time.Hour, Limit: time.Second}})
+	rates.SetBraking(true)
+	rates.Steer(f.View.At, nil)
 	return rates.Of(id)
 }
 

@@ -129,5 +129,5 @@ func (t *throttles) redirectedRate(key temporary.Key) int64 {
 	if t.spec.ThrottleGiven || t.isLeftByPause(key) {
 		rate = t.maxRate()
 	}
-	return min(rate, cmp.Or(t.rates.AfterCut(key), rate))
+	return min(rate, cmp.Or(t.rates.Lowered(key), rate))
 }

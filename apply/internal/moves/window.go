@@ -52,7 +52,7 @@ func (w *window) rebuild(ignored map[*move]bool) {
 	if w.rates != nil {
 		w.schedule.Rate = w.rates.MaxRate()
 		w.schedule.Rates = lists.Map(w.meter.brokers, w.rates.Of)
-		w.schedule.SingleCopyRates = lists.Map(w.meter.brokers, w.rates.SingleCopyRate)
+		w.schedule.CopyLimits = lists.Map(w.meter.brokers, w.rates.CopyLimit)
 	}
 	for _, m := range w.meter.queue.front {
 		if !w.countsTowardLimits(m) || ignored[m] {

@@ -61,7 +61,7 @@ func TestWhenTheNextCopyOfABrokerStarts(t *testing.T) {
 		"the first is nearly over": {left: size / 10, starts: 1},
 		"before a long round":      {left: size / 2, interval: 6 * time.Second, starts: 1},
 		"at a low rate":            {left: size / 10, slowly: true},
-		"a single copy":            {left: 3_000_000, slowly: true},
+		"a single copy":            {left: 6_000_000, slowly: true},
 		"in its last round":        {left: 1_000_000, slowly: true, starts: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
