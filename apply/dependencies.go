@@ -133,12 +133,12 @@ func (d dependencies) update() {
 	}
 }
 
-// updateTask sets the fields UnmetNeed and WaitReason of task i. The states of the earlier steps must be up to date.
+// updateTask sets the fields UnmetNeed and AwaitsTask of task i. The states of the earlier steps must be up to date.
 func (s *stepTasks) updateTask(i int) {
 	t := s.tasks[i]
 	t.UnmetNeed = nil
 	if t.Status != step.Pending {
-		t.WaitReason = step.Ready // Only a pending task can wait.
+		t.AwaitsTask = false // Only a pending task can wait.
 		return
 	}
 	awaitsActiveTask := false
@@ -154,7 +154,7 @@ func (s *stepTasks) updateTask(i int) {
 			awaitsActiveTask = true
 		}
 	}
-	t.WaitIf(awaitsActiveTask || t.UnmetNeed != nil, step.AwaitsTask)
+	t.AwaitsTask = awaitsActiveTask || t.UnmetNeed != nil
 }
 
 // stateOf sums up some tasks. It ignores nil.

@@ -154,7 +154,7 @@ func TestTheLoopRunsStepsInTheirOrder(t *testing.T) {
 	deletion := StepOf(plans.DeleteTopic)
 	deletion.WaitsFor = []int{1}
 	l := loopOf(f, StepOf(plans.ElectLeaders), deletion)
-	assert.True(t, l.tasks[1].AwaitsOtherTask(), "blocked at first")
+	assert.True(t, l.tasks[1].AwaitsTask, "blocked at first")
 	f.Stub.Effect = func() {
 		f.SetPartitions("1,2")
 		f.Stub.Effect = func() { f.Stub.Live.Topics = nil }
@@ -331,7 +331,7 @@ func TestAClosedGatePostponesATask(t *testing.T) {
 			f.Advance(c.waited)
 			l.postpone()
 			assert.Equal(t, c.postponed, l.tasks[0].Postponed)
-			assert.Equal(t, !c.postponed, l.tasks[1].AwaitsOtherTask(), "the next one waits")
+			assert.Equal(t, !c.postponed, l.tasks[1].AwaitsTask, "the next one waits")
 			assert.Equal(t, c.postponed, l.lastChange.Equal(f.Stub.Time), "counts as a change")
 			assert.Equal(t, c.postponed, f.Said(event.Deferred) != "", "reported")
 			l.postpone()
@@ -348,12 +348,12 @@ func TestWhenARunGivesUp(t *testing.T) {
 		want  string
 	}{
 		"too long": {
-			[]*step.Task{{WaitReason: step.ExceedsMaxDuration}, {WaitReason: step.AwaitsTask}, {Status: step.Succeeded}},
+			[]*step.Task{{LacksTime: true}, {AwaitsTask: true}, {Status: step.Succeeded}},
 			0,
 			"not finish in time",
 		},
-		"another one fits":      {[]*step.Task{{WaitReason: step.ExceedsMaxDuration}, {}}, 0, ""},
-		"too long, at a gate":   {[]*step.Task{{WaitReason: step.ExceedsMaxDuration, Blocker: &event.Blocker{}}}, 0, ""},
+		"another one fits":      {[]*step.Task{{LacksTime: true}, {}}, 0, ""},
+		"too long, at a gate":   {[]*step.Task{{LacksTime: true, Blocker: &event.Blocker{}}}, 0, ""},
 		"idle":                  {[]*step.Task{{}}, limit, ""},
 		"idle for too long":     {[]*step.Task{{}}, limit + 1, "could not start"},
 		"behind a long copy":    {[]*step.Task{{}, {Status: step.Submitted}}, limit + 1, ""},
@@ -389,9 +389,9 @@ func TestATaskWaitsForAllOfItsEarlierSteps(t *testing.T) {
 	first.Postponed = false
 	d.update()
 	assert.Nil(t, ofTopic.UnmetNeed, "missing once its gate opens")
-	assert.True(t, ofTopic.AwaitsOtherTask(), "a task of the topic")
-	assert.True(t, ofPartition.AwaitsOtherTask(), "a task of the partition")
-	assert.False(t, started.AwaitsOtherTask(), "a task that has started")
+	assert.True(t, ofTopic.AwaitsTask, "a task of the topic")
+	assert.True(t, ofPartition.AwaitsTask, "a task of the partition")
+	assert.False(t, started.AwaitsTask, "a task that has started")
 }
 
 func TestARunEndsWhenOnlyAClosedGateIsLeft(t *testing.T) {
@@ -405,7 +405,7 @@ func TestARunEndsWhenOnlyAClosedGateIsLeft(t *testing.T) {
 	changed := l.lastChange
 	f.Advance(time.Second)
 	require.NoError(t, l.finish())
-	l.tasks[0].WaitReason = step.AwaitsTask
+	l.tasks[0].AwaitsTask = true
 	require.NoError(t, l.start())
 	assert.Equal(t, changed, l.lastChange, "last change after an idle round")
 	assert.Equal(t, "open", GateOf(l.tasks[0].Blocker), "the gate of a blocked task")
@@ -442,7 +442,7 @@ func TestATaskStartsOnlyOnWhatThePlanAssumes(t *testing.T) {
 		later  step.Status
 	}{
 		"as assumed":        {func(*Fixture, *step.Task) {}, 1, step.Pending},
-		"blocked":           {func(_ *Fixture, t *step.Task) { t.WaitReason = step.AwaitsTask }, 0, step.Pending},
+		"blocked":           {func(_ *Fixture, t *step.Task) { t.AwaitsTask = true }, 0, step.Pending},
 		"just tried":        {func(f *Fixture, t *step.Task) { t.NextTry = f.View.At.Add(time.Second) }, 0, step.Pending},
 		"unanswered":        {func(_ *Fixture, t *step.Task) { t.Status = step.Submitted }, 0, step.Pending},
 		"not in metadata":   {func(f *Fixture, _ *step.Task) { f.View.Unconfirmed["orders"] = true }, 0, step.Pending},
@@ -487,8 +487,8 @@ func TestATaskWaitsForEarlierOnes(t *testing.T) {
 			after := &step.Task{Step: &steps[1], Move: &plans.Move{}}
 			needs := &step.Task{Step: &steps[2], Move: &plans.Move{}}
 			newDependencies(steps, []*step.Task{&c.earlier, after, needs}).update()
-			assert.Equal(t, c.ifAfter, after.AwaitsOtherTask(), "comes after it")
-			assert.Equal(t, c.ifNeeded, needs.AwaitsOtherTask(), "needs it")
+			assert.Equal(t, c.ifAfter, after.AwaitsTask, "comes after it")
+			assert.Equal(t, c.ifNeeded, needs.AwaitsTask, "needs it")
 		})
 	}
 }
@@ -691,7 +691,7 @@ func TestARunThatWouldTakeTooLongSaysHowMuchTimeIsLeft(t *testing.T) {
 		t.Run(fmt.Sprintf("elapsed=%v", elapsed), func(t *testing.T) {
 			f := NewFixture(t, "1,2")
 			l := loopOf(f, StepOf(plans.ElectLeaders))
-			l.tasks[0].WaitReason, f.MaxDuration = step.ExceedsMaxDuration, 50*time.Second
+			l.tasks[0].LacksTime, f.MaxDuration = true, 50*time.Second
 			f.Advance(elapsed)
 			if want == "" {
 				require.NoError(t, l.checkDeadlines())

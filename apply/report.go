@@ -123,7 +123,7 @@ func isExpectedSideEffect(t *step.Task) bool {
 	// A step is often done by a step that it needs. For example, a move can elect the planned leader.
 	needsOtherStep := len(t.Step.Needs) > 0
 	// A partition can get its planned replica list while its move waits for another task, such as a demotion.
-	isWaitingMove := t.Move != nil && t.AwaitsOtherTask()
+	isWaitingMove := t.Move != nil && t.AwaitsTask
 	return needsOtherStep || isWaitingMove
 }
 

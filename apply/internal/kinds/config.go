@@ -69,7 +69,7 @@ func (k *SetConfig) Unconsented(s *plans.Step, live *state.Snapshot) string {
 
 func (k *SetConfig) Read(tasks []*step.Task) (err error) {
 	k.unfinished = tasks
-	unblocked := lists.Filter(tasks, func(t *step.Task) bool { return !t.AwaitsOtherTask() })
+	unblocked := lists.Filter(tasks, func(t *step.Task) bool { return !t.AwaitsTask })
 	k.shown, err = k.session.ReadConfigs(configKeys(unblocked), nil)
 	return err
 }

@@ -58,7 +58,7 @@ func (k *ElectLeaders) Check(t *step.Task) step.Observation {
 		return step.TopicMissing
 	case p.Leader == t.Move.After[0] && p.IsOn(t.Move.After):
 		return step.Completed
-	case t.AwaitsOtherTask(), p.InFlight(): // An earlier task or a running move can still bring the planned replicas.
+	case t.AwaitsTask, p.InFlight(): // An earlier task or a running move can still bring the planned replicas.
 		return step.NotStarted
 	case p.IsOn(t.Move.After): // The replicas are as planned, but the first one does not lead.
 		return step.NotStarted

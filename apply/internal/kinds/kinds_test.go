@@ -237,7 +237,7 @@ func TestElectionsWaitForTheirTurn(t *testing.T) {
 	f.View.Alive[1] = false
 	assert.Equal(t, "in_sync", GateOf(k.Gate(election)), "down, but still in the ISR")
 	f.SetPartitions("3,4")
-	election.WaitReason = step.AwaitsTask
+	election.AwaitsTask = true
 	assert.Equal(t, step.NotStarted, k.Check(election), "before its move")
 }
 
@@ -246,12 +246,12 @@ func TestOneBrokerThatLagsDoesNotFailAGrant(t *testing.T) {
 	acls := []state.ACL{{Principal: "User:a"}}
 	k := NewGrant(f.Session, f.Spec)
 	grant := TaskOf(k, &plans.Step{ACLs: acls})
-	grant.WaitReason = step.AwaitsTask
+	grant.AwaitsTask = true
 	require.NoError(t, k.Read([]*step.Task{grant, {Postponed: true}}))
 	assert.Empty(t, k.shown, "reads before its turn")
 	assert.Equal(t, step.NotStarted, k.Check(grant), "before its turn")
 
-	grant.WaitReason = step.Ready
+	grant.AwaitsTask = false
 	grant.Status = step.Submitted
 	k.shown = []brokerACLs{{acls: acls}, {}}
 	assert.Equal(t, step.StageLate, k.Check(grant).Stage, "one broker shows it")

@@ -92,7 +92,7 @@ func TestTheStageOfAPlainValue(t *testing.T) {
 			f := NewFixture(t, "1")
 			k, change := lowerRetention(f, &withDefaults{shown: c.shown})
 			change.Status = step.Submitted
-			change.WaitIf(c.blocked, step.AwaitsTask)
+			change.AwaitsTask = c.blocked
 			require.NoError(t, k.Read([]*step.Task{change}))
 			assert.Equal(t, c.atFirst, k.Check(change).Stage)
 			f.Advance(session.MetadataGracePeriod)
@@ -198,7 +198,7 @@ func TestEachBrokerIsAskedOnceForTheValuesThatAreDue(t *testing.T) {
 			f := NewFixture(t, "1")
 			cluster := &withDefaults{}
 			k, change := lowerRetention(f, cluster)
-			change.WaitIf(blocked, step.AwaitsTask)
+			change.AwaitsTask = blocked
 			require.NoError(t, k.Read([]*step.Task{change, change}))
 			assert.Equal(t, want, cluster.asked.Load(), "requests")
 		})

@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"ballast/apply/internal/step"
 	"ballast/internal/lists"
 	"ballast/state"
 )
@@ -48,7 +47,7 @@ func TestEachReceiverKeepsMovesThatCanStartInAnyRound(t *testing.T) {
 	q.setAside(moves, moves[3600:3601])
 	for i, want := range map[int]bool{0: false, 3499: true, 3500: false, 3600: false, 4999: false} {
 		t.Run(fmt.Sprintf("move %d", i), func(t *testing.T) {
-			assert.Equal(t, want, moves[i].WaitReason == step.FarBackInQueue, "move %d is far back", i)
+			assert.Equal(t, want, moves[i].IsFarBack, "move %d is far back", i)
 		})
 	}
 }
@@ -58,7 +57,7 @@ func TestMovesThatWereSetAsideComeBackWhenOneIsChecked(t *testing.T) {
 	k.queue.setAside(k.queue.front, nil)
 	near := k.queue.front
 	assert.Less(t, len(near), 5000, "some are set aside")
-	assert.Empty(t, lists.Filter(near, func(m *move) bool { return m.WaitReason == step.FarBackInQueue }),
+	assert.Empty(t, lists.Filter(near, func(m *move) bool { return m.IsFarBack }),
 		"moves in front that are far back")
 	k.Check(k.queue.back[0].Task)
 	assert.Len(t, lists.Set(k.queue.front), 5000, "different moves in front")

@@ -123,7 +123,7 @@ func TestAHoldLastsWhileAMoveNeedsIt(t *testing.T) {
 			k, m := planMove(f, "1", "2")
 			k.writes.prepare(k.queue.front)
 			m.Status = c.status
-			m.WaitIf(c.blocked, step.AwaitsTask)
+			m.AwaitsTask = c.blocked
 			m.Postponed = c.postponed
 			f.Stopping = c.stopping
 			wanted := temporary.Wanted{}

@@ -194,7 +194,7 @@ func (k *MoveLogDir) partitionsToRead(tasks []*step.Task, now time.Time) map[sta
 	for _, t := range tasks {
 		id := t.DirMove.Broker
 		canAsk := k.session.View.Alive[id] && !now.Before(k.brokers[id].askAgain)
-		awaitsOtherTask := t.AwaitsOtherTask()
+		awaitsOtherTask := t.AwaitsTask
 		if canAsk && !awaitsOtherTask {
 			ask[id] = append(ask[id], t.Partition())
 		}
@@ -267,7 +267,7 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 		return step.TopicMissing
 	case !slices.Contains(p.Replicas, id):
 		return step.Conflict("it is no longer on this broker")
-	case t.AwaitsOtherTask():
+	case t.AwaitsTask:
 		return step.NotStarted // The task waits for another one, so Read has not asked for its log dirs.
 	case isOfEarlierRun && !k.session.View.Alive[id]:
 		down := event.ClusterBlocker(stallGate, id, "Start it. Its move then continues.", "broker %d is down", id)
@@ -397,7 +397,6 @@ func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 		id := m.replica.Broker
 		to := k.disks.Dir(id, t.DirMove.To)
 		k.markIfTooLong(m, queued[id])
-		endsTooLate := t.WaitReason == step.ExceedsMaxDuration
 		if lacksSpace[to] {
 			continue
 		}
@@ -407,7 +406,7 @@ func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 		}
 		isBatchFull := len(inFlight)+len(start) >= k.spec.Limits.MaxBatchPartitions
 		isBrokerBusy := queued[id] >= fullQueue
-		if endsTooLate || isBatchFull || isBrokerBusy {
+		if t.LacksTime || isBatchFull || isBrokerBusy {
 			continue
 		}
 		k.announceMove(id)
@@ -421,13 +420,13 @@ func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 	return start, nil
 }
 
-// markIfTooLong gives a move the turn ExceedsMaxDuration if it would end after -max-duration, and otherwise takes that
-// turn away. The argument queued is how long the move must first wait for the other moves of its broker.
+// markIfTooLong notes whether a move would end after -max-duration. The argument queued is how long the move must
+// first wait for the other moves of its broker.
 func (k *MoveLogDir) markIfTooLong(m *dirMove, queued time.Duration) {
 	hasDeadline := k.session.TimeLeft() > 0
 	endsIn := queued + k.timeToCopy(m)
-	m.WaitIf(hasDeadline && endsIn > k.session.TimeLeft(), step.ExceedsMaxDuration)
-	m.NeverFits = m.WaitReason == step.ExceedsMaxDuration && k.timeToCopy(m) > k.session.MaxDuration
+	m.LacksTime = hasDeadline && endsIn > k.session.TimeLeft()
+	m.NeverFits = m.LacksTime && k.timeToCopy(m) > k.session.MaxDuration
 }
 
 // timeToCopy estimates how long the rest of a move takes at the full throttle.

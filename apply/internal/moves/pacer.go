@@ -287,9 +287,7 @@ func (p *pacer) blockerOfPendingMoves() *event.Blocker {
 		if m.Status != step.Pending {
 			continue
 		}
-		awaitsGate := m.Blocker != nil
-		awaitsOtherTask := m.AwaitsOtherTask()
-		if !awaitsGate && !awaitsOtherTask {
+		if m.Blocker == nil && !m.AwaitsTask {
 			return nil
 		}
 		first = cmp.Or(first, m.Blocker)

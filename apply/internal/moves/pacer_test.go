@@ -310,11 +310,11 @@ func TestOnlyMovesThatAreStillToStartShowAGateInThePace(t *testing.T) {
 		want          throttle.Limit
 	}{
 		"the first is ready":     {step.Task{}, blocked, ""},
-		"the other is blocked":   {blocked, step.Task{WaitReason: step.AwaitsTask}, throttle.ByGate},
+		"the other is blocked":   {blocked, step.Task{AwaitsTask: true}, throttle.ByGate},
 		"the other is in flight": {blocked, step.Task{Status: step.Submitted}, throttle.ByGate},
 		"a stalled copy": {
 			step.Task{Status: step.Submitted, Blocker: blocked.Blocker},
-			step.Task{WaitReason: step.AwaitsTask},
+			step.Task{AwaitsTask: true},
 			"",
 		},
 	} {

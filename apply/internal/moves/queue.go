@@ -4,7 +4,6 @@ import (
 	"iter"
 	"slices"
 
-	"ballast/apply/internal/step"
 	"ballast/internal/lists"
 	"ballast/planner/schedule"
 	"ballast/state"
@@ -19,12 +18,7 @@ type queue struct {
 	front []*move
 	// back has the moves that setAside has taken out of the front. They have not started, and have no blocker.
 	back []*move
-	// isInBack is back as a set. A move's WaitReason cannot serve for that: it starts as FarBackInQueue, but the loop can
-	// overwrite it while the move is in the back.
-	isInBack map[*move]bool
 }
-
-func newQueue() *queue { return &queue{isInBack: map[*move]bool{}} }
 
 func (q *queue) add(m *move) { q.front = append(q.front, m) }
 
@@ -74,7 +68,7 @@ func (q *queue) setAside(candidates, chosen []*move) {
 	for i, m := range candidates {
 		isInMiddle := i >= keptFirst && i < len(candidates)-keptLast
 		wasSent := m.Ours
-		isUntouched := m.WaitReason == step.Ready && !wasSent && !isChosen[m]
+		isUntouched := !m.LacksTime && !wasSent && !isChosen[m]
 		isKeptForReceiver := false
 		for _, id := range m.receivers {
 			countPerReceiver[id]++
@@ -83,22 +77,18 @@ func (q *queue) setAside(candidates, chosen []*move) {
 			}
 		}
 		if isInMiddle && isUntouched && !isKeptForReceiver {
-			m.WaitReason = step.FarBackInQueue
+			m.IsFarBack = true
 			q.back = append(q.back, m)
-			q.isInBack[m] = true
 		}
 	}
-	q.front = slices.DeleteFunc(q.front, func(m *move) bool { return m.WaitReason == step.FarBackInQueue })
+	q.front = slices.DeleteFunc(q.front, func(m *move) bool { return m.IsFarBack })
 }
 
 // bringToFront undoes setAside. It is called whenever the loop checks all tasks.
 func (q *queue) bringToFront() {
 	for _, m := range q.back {
-		if m.WaitReason == step.FarBackInQueue {
-			m.WaitReason = step.Ready
-		}
+		m.IsFarBack = false
 	}
 	q.front, q.back = append(q.front, q.back...), nil
-	clear(q.isInBack)
 	q.sort()
 }

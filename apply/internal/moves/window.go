@@ -160,7 +160,7 @@ func (w *window) waitsOnlyForDeadline() bool {
 // noteTimeLeft records in a waiting move whether -max-duration keeps it from starting. If so, it also records whether
 // a new run with the same -max-duration would be too short as well.
 func (w *window) noteTimeLeft(m *move, outOfTime bool) {
-	m.WaitIf(outOfTime, step.ExceedsMaxDuration)
+	m.LacksTime = outOfTime
 	m.NeverFits = outOfTime && !w.schedule.EndsWithin(&m.remaining, w.session.MaxDuration.Seconds())
 	if outOfTime {
 		m.diskTurn, m.secondDiskTurn = 0, 0 // The move does not start, so stop keeping disk space for it.

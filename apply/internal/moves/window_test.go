@@ -129,9 +129,9 @@ func TestAMoveIsTooLongOnlyIfNothingButTheTimeKeepsItBack(t *testing.T) {
 				f.Limits.MaxBatchPartitions = 0
 			}
 			m := moveOf(k, 0)
-			m.WaitIf(!c.tooLong, step.ExceedsMaxDuration)
+			m.LacksTime = !c.tooLong
 			assert.Len(t, k.window.choose([]*move{m}), c.starts)
-			assert.Equal(t, c.tooLong, m.WaitReason == step.ExceedsMaxDuration, "too long")
+			assert.Equal(t, c.tooLong, m.LacksTime, "too long")
 		})
 	}
 }

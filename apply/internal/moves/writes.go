@@ -230,7 +230,7 @@ func (g *writeGuard) addWanted(wanted temporary.Wanted, q *queue) {
 // justifiesLowering reports whether a move that has not started is a reason to keep its topic's min ISR low. That is so
 // if the move is expected to start, or if the lower value may be what the move waits for.
 func (g *writeGuard) justifiesLowering(m *move) bool {
-	if m.Status != step.Pending || m.AwaitsOtherTask() || g.session.Stopping {
+	if m.Status != step.Pending || m.AwaitsTask || g.session.Stopping {
 		return false
 	}
 	if m.Postponed {

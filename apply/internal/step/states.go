@@ -21,21 +21,6 @@ var transitions = map[Status][]Status{
 	Outdated:  {},
 }
 
-// WaitReason says why a pending task cannot start yet, apart from its gates. Such a wait does not count towards
-// gate_timeout.
-type WaitReason int8
-
-// The wait reasons of a pending task. Package apply sets AwaitsTask from the plan's order. The last four apply only to
-// tasks that move replicas, and package moves sets them.
-const (
-	Ready              WaitReason = iota // It starts as soon as its gates and the limits allow.
-	AwaitsTask                           // The plan puts another task first.
-	AwaitsMove                           // An earlier run's move of its partition must end first.
-	AwaitsSpace                          // It does not fit yet, but moves in progress will change the free space.
-	FarBackInQueue                       // Thousands of others come first, so the loop does not check it in every round.
-	ExceedsMaxDuration                   // It would not finish within -max-duration.
-)
-
 // Reply says what is known about the effect of a task's last request.
 type Reply int8
 

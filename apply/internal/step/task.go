@@ -56,15 +56,16 @@ type Task struct {
 	FirstTry time.Time
 	NextTry  time.Time
 
-	// The remaining fields are about two separate reasons to wait:
-	//   - It has a WaitReason, for example because the plan puts another task first.
-	//   - A gate is closed for the task, for example because a replica is out of sync. See Blocker. If the gate stays
-	//     closed for gate_timeout, or is not expected to open, the run postpones the task.
+	// A pending task can wait in line, which has no timeout. Or a gate can be closed for it, for example because a replica
+	// is out of sync. If the gate stays closed for gate_timeout, or is not expected to open, the run postpones the task.
 
-	WaitReason WaitReason
-	// NeverFits is true if WaitReason is ExceedsMaxDuration, and even the whole of -max-duration is too short for the
-	// task.
-	NeverFits bool
+	// AwaitsTask is true while the plan puts another task first.
+	AwaitsTask bool
+	// IsFarBack is true while thousands of other moves come first. The loop then does not check the task in every round.
+	IsFarBack bool
+	// LacksTime is true if the task would not finish within -max-duration. NeverFits is true if even the whole of
+	// -max-duration is too short for it.
+	LacksTime, NeverFits bool
 	// UnmetNeed is a task that this one needs, and that has failed or was postponed.
 	UnmetNeed *Task
 	// Blocker is set while a gate is closed for the task. BlockedSince is when the wait began.
@@ -79,17 +80,12 @@ type Task struct {
 
 // SetStatus changes the task's status, and ends the waits that belong to the old status. It does nothing if the task
 // already has that status, or has finished.
-//
-// The reason AwaitsTask stays. It depends on the state of other tasks, and the loop ends it when it updates the
-// dependencies.
 func (t *Task) SetStatus(to Status) {
 	if !slices.Contains(transitions[t.Status], to) {
 		return
 	}
 	t.Status = to
-	if t.WaitReason != AwaitsTask {
-		t.WaitReason = Ready
-	}
+	t.LacksTime = false
 	t.MismatchSince = time.Time{}
 	t.Late = false
 	t.WaitFor(nil, time.Time{})
@@ -111,19 +107,6 @@ func (t *Task) Finished() bool { return t.Status != Pending && t.Status != Submi
 
 // PreconditionMet reports whether this round has found the cluster as the task needs it to start.
 func (t *Task) PreconditionMet() bool { return t.Seen == StageNotStarted }
-
-// AwaitsOtherTask reports whether the task waits for another task.
-func (t *Task) AwaitsOtherTask() bool { return t.WaitReason == AwaitsTask }
-
-// WaitIf starts or ends one kind of wait. If the condition holds, the task gets the given reason. If not, a task with
-// that reason becomes Ready, and a task with any other reason keeps it.
-func (t *Task) WaitIf(holds bool, reason WaitReason) {
-	if holds {
-		t.WaitReason = reason
-	} else if t.WaitReason == reason {
-		t.WaitReason = Ready
-	}
-}
 
 // IsAbandoned reports whether the task is a move of an earlier run that was cancelled or replaced.
 func (t *Task) IsAbandoned() bool {
