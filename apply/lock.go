@@ -39,7 +39,7 @@ func lockAndObserve(s *session.Session) error {
 // Lock takes the journal's lock, and returns what earlier runs have recorded. Call it to plan while
 // holding the lock, and then pass the same journal to Run. To release the lock, close the journal.
 //
-// The error is a *Refusal if another run holds the lock for longer than e.LockTimeout.
+// The error is a refusal if another run holds the lock for longer than e.LockTimeout.
 func Lock(ctx context.Context, e Env) (*journal.State, error) {
 	s, err := startSession(ctx, e)
 	if err != nil {

@@ -58,7 +58,7 @@ func TestPreflight(t *testing.T) {
 			c.change(f)
 			code := ""
 			if err := (preflight{session: f.Session, spec: f.Spec, kinds: newKinds(partsOf(f))}).check(); err != nil {
-				code = string(err.(*Refusal).Code)
+				code = string(err.(*diag.Failure).Code)
 			}
 			assert.Equal(t, c.refusal, code)
 		})
@@ -84,7 +84,7 @@ func TestARefusalSaysWhatToChange(t *testing.T) {
 	require.ErrorContains(t, CheckPlan(p), "-target", "errors and changes")
 	p.Errored = false
 	assert.Contains(t, diag.Text("", diag.RemediesOf(CheckPlan(p))), `topic "a" (a.hcl:3)`, "a loss")
-	assert.Len(t, CheckPlan(p).(*Refusal).Items, 1, "losses")
+	assert.Len(t, CheckPlan(p).(*diag.Failure).Items, 1, "losses")
 
 	p.Changes = nil
 	defaults := state.Entity{Block: state.BrokerDefaults.Block}
@@ -94,7 +94,7 @@ func TestARefusalSaysWhatToChange(t *testing.T) {
 
 	f := NewFixture(t, "1")
 	f.Plan.Cluster.ID = "other"
-	assert.Contains(t, preflight{session: f.Session, spec: f.Spec}.check().(*Refusal).Remedies[0].Purpose,
+	assert.Contains(t, preflight{session: f.Session, spec: f.Spec}.check().(*diag.Failure).Remedies[0].Purpose,
 		"Check the bootstrap addresses", "another cluster")
 }
 

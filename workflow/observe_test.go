@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"ballast/apply"
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/config/diag"
@@ -101,7 +100,7 @@ topic "a" {
 		os.WriteFile(filepath.Join(ws.Options.Dir, journal.LocalDir, "id.journal"), []byte("damaged\ndamaged\n"), 0o644))
 	// The journal can respond again by the time that the run starts, so the refusal must come before that.
 	_, err := Apply(t.Context(), ws.Options, ApplyRequest{AutoApprove: true, Execute: executeNothing})
-	refusal, isRefused := errors.AsType[*apply.Refusal](err)
+	refusal, isRefused := errors.AsType[*diag.Failure](err)
 	assert.True(t, isRefused)
 	assert.EqualValues(t, "unattended_loss", refusal.Code)
 }

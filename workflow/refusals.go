@@ -224,24 +224,16 @@ func refusalByApply(ctx context.Context, ws *workspace, snap *state.Snapshot, p 
 	return asDiagnostics(apply.CheckCluster(ctx, o, snap))
 }
 
-// asDiagnostics converts an apply.Refusal into a plan's diagnostic, and returns nil for any other error. The diagnostic
-// omits the refusal's remark that nothing was written, since other parts of the plan can still be applied.
+// asDiagnostics converts a refusal into a plan's diagnostic, and returns nil for any other error. The diagnostic omits
+// the refusal's remark that nothing was written, since other parts of the plan can still be applied.
 func asDiagnostics(err error) []diag.Diagnostic {
-	refusal, ok := errors.AsType[*apply.Refusal](err)
-	if !ok {
+	refusal := diag.AsRefusal(err)
+	if refusal == nil {
 		return nil
 	}
-	detail := strings.Join(refusal.Items, " ") + " " + refusal.Next
-	detailOnOneLine := strings.Join(strings.Fields(detail), " ")
-	return []diag.Diagnostic{{
-		Severity: diag.SeverityError,
-		Code:     refusal.Code,
-		Summary:  refusal.Summary,
-		Detail:   detailOnOneLine,
-		Remedies: refusal.Remedies,
-
-		IsFromApply: true,
-	}}
+	d := refusal.Diagnostic
+	d.Detail = strings.Join(strings.Fields(strings.Join(refusal.Items, " ")+" "+d.Detail), " ")
+	return []diag.Diagnostic{d}
 }
 
 // creationOf returns the request that creates the topic of a change.

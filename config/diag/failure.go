@@ -6,13 +6,52 @@ import (
 	"fmt"
 	"strings"
 
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 )
 
 // Failure is a Diagnostic that ends a command, in the form of an error.
-type Failure struct{ Diagnostic }
+type Failure struct {
+	Diagnostic
+	// Items has one line for each thing that a refusal is about. They stand before the Detail.
+	Items []string
+}
 
-func (e *Failure) Error() string { return strings.TrimSpace(e.Summary + "\n\n" + e.Detail) }
+func (e *Failure) Error() string { return strings.TrimSpace(e.Summary + "\n\n" + e.wholeDetail()) }
+
+func (e *Failure) wholeDetail() string {
+	if !e.IsFromApply {
+		return e.Detail
+	}
+	lines := lists.Map(e.Items, func(item string) string { return "  " + item })
+	return strings.Join(append(lines, strings.TrimSpace("Nothing was applied. "+e.Detail)), "\n")
+}
+
+// Refuse returns the error of a command that refuses to start, and has written nothing. The argument next says what the
+// user can do.
+func Refuse(code Code, summary, next string, remedies ...Remedy) *Failure {
+	return &Failure{
+		Severity: SeverityError, Code: code, Summary: summary, Detail: next, Remedies: remedies, IsFromApply: true,
+	}
+}
+
+// RefuseIfAny is like Refuse, and lists the items. It returns nil if there are none.
+func RefuseIfAny(items []string, code Code, summary, next string, remedies ...Remedy) error {
+	if len(items) == 0 {
+		return nil
+	}
+	refusal := Refuse(code, summary, next, remedies...)
+	refusal.Items = items
+	return refusal
+}
+
+// AsRefusal returns the result of Refuse that err wraps, or nil.
+func AsRefusal(err error) *Failure {
+	if f, ok := errors.AsType[*Failure](err); ok && f.IsFromApply {
+		return f
+	}
+	return nil
+}
 
 // ErrorRemedies lets RemediesOf find the remedies.
 func (e *Failure) ErrorRemedies() []Remedy { return e.Remedies }
@@ -34,7 +73,7 @@ func FailAt(at Source, code Code, summary, detail string, args ...any) error {
 			remedies = append(remedies, RemediesOf(cause)...)
 		}
 	}
-	return &Failure{Diagnostic{
+	return &Failure{Diagnostic: Diagnostic{
 		Severity: SeverityError,
 		Code:     code,
 		Summary:  summary,
@@ -55,7 +94,7 @@ func WithCode(code Code, err error) error {
 	if err == nil {
 		return nil
 	}
-	return &Failure{FromError(err, code)}
+	return &Failure{Diagnostic: FromError(err, code)}
 }
 
 // FromError converts an error to a diagnostic. The first line of a plain error becomes the summary,
@@ -64,7 +103,7 @@ func WithCode(code Code, err error) error {
 func FromError(err error, code Code) Diagnostic {
 	if f, ok := errors.AsType[*Failure](err); ok {
 		d := f.Diagnostic
-		d.Code = cmp.Or(d.Code, code)
+		d.Code, d.Detail, d.IsFromApply = cmp.Or(d.Code, code), f.wholeDetail(), false
 		d.Remedies = RemediesOf(err) // An error that wraps f can have its own remedies, which replace those of f.
 		return d
 	}

@@ -14,6 +14,7 @@ import (
 	. "ballast/apply/internal/fixture"
 	"ballast/apply/internal/session"
 	"ballast/apply/internal/step"
+	"ballast/config/diag"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/test/given"
@@ -146,7 +147,7 @@ func TestADefaultChangesOnlyIfItIsReadableAndDeletesNoMoreThanAgreed(t *testing.
 				f.Stub.Live.Topics = append(slices.Clip(f.Stub.Live.Topics), payments)
 				f.Initial.Snapshot = f.Stub.Live
 			}
-			refusal := &session.Refusal{}
+			refusal := &diag.Failure{}
 			if err := k.Precondition(); !errors.As(err, &refusal) {
 				require.NoError(t, err)
 			}

@@ -17,7 +17,7 @@ import (
 const lockPoll = time.Second
 
 // Lock takes the journal's lock, and reads what earlier runs have left. From then on, another command's
-// Preempt stops this one, as Ctrl-C does. The error is a *Refusal if the lock stays held for LockTimeout.
+// Preempt stops this one, as Ctrl-C does. The error is a refusal if the lock stays held for LockTimeout.
 func (s *Session) Lock() error {
 	err := s.lockAndRead(s.Journal.Lock, "Waiting for the lock of %s, held by %s")
 	if locked, isLocked := errors.AsType[*journal.LockedError](err); isLocked {
@@ -101,5 +101,5 @@ func (s *Session) lockRefusal(locked *journal.LockedError, summary, next string,
 		next += fmt.Sprintf(" (the lock of a dead run expires within %s)", locked.Expires)
 	}
 	items := []string{locked.Holder.String(), "journal: " + s.Journal.Name()}
-	return RefuseIfAny(items, "locked", summary, next+".", remedies...)
+	return diag.RefuseIfAny(items, "locked", summary, next+".", remedies...)
 }

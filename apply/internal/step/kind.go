@@ -62,7 +62,7 @@ type Kind interface {
 // Conditional is a kind that can refuse a whole plan.
 type Conditional interface {
 	Kind
-	// Precondition returns a *session.Refusal if the plan's steps of this kind must not start in
+	// Precondition returns a refusal if the plan's steps of this kind must not start in
 	// the live cluster. The preflight calls it if there are such steps.
 	Precondition() error
 }
