@@ -64,46 +64,9 @@ func (p *pipeline) askGuards() (holds []plans.Hold) {
 		holds = append(holds, g(p.cluster, p.plan, p.after)...)
 	}
 	if len(holds) > 0 {
-		addDependentACLs(holds, p.plan)
+		plans.AddDependentACLs(holds, p.plan.Access)
 	}
 	return holds
-}
-
-// addDependentACLs adds the changes of ACLs that need a held one, such as the revocation that a grant replaces.
-func addDependentACLs(holds []plans.Hold, p *plans.Plan) {
-	grants, revocations := plans.ChangedACLs(p.Access)
-	all := slices.Concat(
-		lists.Map(grants, func(acl state.ACL) plans.ACLChange { return plans.ACLChange{ACL: acl} }),
-		lists.Map(revocations, func(acl state.ACL) plans.ACLChange { return plans.ACLChange{ACL: acl, Revokes: true} }))
-	byKey := lists.ByKey(all, func(c plans.ACLChange) plans.Key { return plans.ACLKey(c.ACL) })
-	principalOf := func(c plans.ACLChange) string { return c.ACL.Principal }
-	allRevocations := all[len(grants):]
-	changesOf, revocationsOf := lists.ByKey(all, principalOf), lists.ByKey(allRevocations, principalOf)
-	// Thousands of ACLs can be held. A grant needs only DENY rules, and only those of its own principal, or of all.
-	mayNeed := func(held state.ACL) []plans.ACLChange {
-		candidates, ofPrincipal := allRevocations, revocationsOf
-		if held.Deny {
-			candidates, ofPrincipal = all, changesOf
-		}
-		if held.Principal == state.AnyUser {
-			return candidates
-		}
-		return slices.Concat(ofPrincipal[held.Principal], ofPrincipal[state.AnyUser])
-	}
-	for i := range holds {
-		h := &holds[i]
-		isHeld := lists.Set(lists.Map(h.Changes, func(u plans.Unmet) plans.Key { return u.Key }))
-		for next := 0; next < len(h.Changes); next++ { // The loop adds to h.Changes.
-			for _, held := range byKey[h.Changes[next].Key] {
-				for _, c := range mayNeed(held.ACL) {
-					if c.Needs(held) && !isHeld[plans.ACLKey(c.ACL)] {
-						isHeld[plans.ACLKey(c.ACL)] = true
-						h.Add(plans.ACLKey(c.ACL), "it waits for "+held.ACL.String())
-					}
-				}
-			}
-		}
-	}
 }
 
 // reportWhatHeldChangesDo adds the diagnostics that only the held changes have. With their errors, the user learns of

@@ -113,8 +113,9 @@ func uncleanDefault(c *clusterModel, p *plans.Plan, _ *state.Snapshot) []plans.H
 	key := plans.DefaultKey(state.UncleanElection)
 	reason := "it waits until the copies of " + plans.DescribePartitions(copying) + " have ended, " +
 		"because Kafka could elect an unfinished one"
-	h := plans.Hold{Until: plans.UntilLater, Why: whyHeld(key.Address, "may_stay_pending", p.DefaultsChange().Source,
-		"The default for unclean elections cannot change yet", phrase.Capitalize(reason)+".")}
+	h := plans.Hold{Until: plans.UntilLater, IsAlone: true}
+	h.Why = whyHeld(key.Address, "may_stay_pending", p.DefaultsChange().Source,
+		"The default for unclean elections cannot change yet", phrase.Capitalize(reason)+".")
 	h.Add(key, reason)
 	return []plans.Hold{h}
 }
@@ -125,7 +126,7 @@ func (p *pipeline) holdForConsent(risks findings.MoveRisks) {
 		return
 	}
 	awaitsConsent := func(u plans.Unmet) bool { return u.Code == plans.AwaitsConsent }
-	h := plans.Hold{Changes: lists.Filter(p.plan.Unmet, awaitsConsent)}
+	h := plans.Hold{Changes: lists.Filter(p.plan.Unmet, awaitsConsent), IsAlone: true}
 	p.plan.Unmet = slices.DeleteFunc(p.plan.Unmet, awaitsConsent)
 	h.IsUrgent = slices.ContainsFunc(h.Changes, func(u plans.Unmet) bool { return u.Address.IsBroker() })
 	for _, t := range p.topics {

@@ -139,7 +139,7 @@ func (w postponement) reportAndRestoreScope(p *plans.Plan, requested plans.Scope
 	if len(w.addresses) == 0 {
 		return
 	}
-	h, narrowed := plans.Hold{Until: plans.UntilOperator}, p.Scope
+	h, narrowed := plans.Hold{Until: plans.UntilOperator, IsAlone: true}, p.Scope
 	for _, address := range w.addresses {
 		keys := lists.Filter(requested.KeysOf(address), func(k plans.Key) bool { return !narrowed.HasKey(k) })
 		// A request such as -target broker.2 lists no keys. A Key with only an address then stands for the whole change.

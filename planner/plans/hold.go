@@ -19,7 +19,8 @@ type Hold struct {
 	Needs []Key `json:"needs,omitempty"`
 	// Why names the cause. Its remedies are the way out.
 	Why diag.Diagnostic `json:"why"`
-	// IsAlone is true if the other changes that were merged with these must go on, as other revocations must.
+	// IsAlone is true if the other changes that were merged with these must go on, as other revocations must. Otherwise a
+	// job leaves out those that can depend on them, such as the other values of a quota.
 	IsAlone bool `json:"alone,omitempty"`
 	// IsUrgent is true if a repair, a drain or a demotion waits.
 	IsUrgent bool `json:"urgent,omitempty"`
@@ -46,9 +47,6 @@ func (h *Hold) Add(key Key, reason string) {
 // IsError reports whether the hold is an error in a plan that a person makes. Otherwise it is only a warning there.
 // That depends on whether its code has a diag.Class.
 func (h Hold) IsError() bool { return h.Why.Class() != 0 && h.Until != UntilLater }
-
-// TakesMergeAlong reports whether a job must also leave out the changes that were merged together with the held ones.
-func (h Hold) TakesMergeAlong() bool { return h.Why.Class() != 0 && !h.IsAlone }
 
 // Hold records a hold, whose changes the plan must lack. It returns the diagnostic that the caller must add.
 //
@@ -108,10 +106,14 @@ func (p *Plan) AwaitingDefaults() map[Key]bool {
 	return keys
 }
 
+// HoldsOfWholeChanges returns the holds that are not IsAlone.
+func (p *Plan) HoldsOfWholeChanges() []Hold {
+	return lists.Filter(p.Holds, func(h Hold) bool { return !h.IsAlone })
+}
+
 // HeldAddresses marks the addresses at which a hold takes a change out of the plan altogether.
 func (p *Plan) HeldAddresses() map[Address]bool {
-	whole := lists.Filter(p.Holds, Hold.TakesMergeAlong)
-	return lists.Set(lists.Map(whole, func(h Hold) Address { return Address(h.Why.Address) }))
+	return lists.Set(lists.Map(p.HoldsOfWholeChanges(), func(h Hold) Address { return Address(h.Why.Address) }))
 }
 
 // BeforeGuards returns the plan together with the changes that guards have taken out. That is p itself if there are
