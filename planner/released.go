@@ -1,0 +1,45 @@
+package planner
+
+import (
+	"slices"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// ReleasedMoves returns the changes whose moves are held with the files of base, but not with those of head. It also
+// returns the warnings about the risks that these moves then take. The argument edited has the keys that differ.
+//
+// The answer needs two plans of the whole cluster. So they are made only if the edit can end or accept a risk.
+func ReleasedMoves(
+	base, head *config.Desired, live *state.Snapshot, edited []plans.Key,
+) (released []plans.Change, warnings []diag.Diagnostic) {
+	if !slices.ContainsFunc(edited, decidesRisksOfMoves) || !plans.MovesMayBeRisky(live) {
+		return nil, nil
+	}
+	var held []string
+	for _, h := range Make(base, live, Options{}).Holds {
+		if h.Why.Code == plans.AwaitsConsent {
+			held = h.Why.Topics()
+		}
+	}
+	if len(held) == 0 {
+		return nil, nil
+	}
+	// The moves can need a second job, if the same step raises the default min ISR.
+	later := Make(head, WithDefaults(head, live, lists.Map(plans.RiskyConfigs, plans.DefaultKey)), Options{})
+	isHeld := lists.Set(held)
+	released = lists.Filter(later.Changes, func(c plans.Change) bool { return isHeld[c.Topic] && len(c.Assignments) > 0 })
+	return released, lists.Filter(later.Diagnostics, func(d diag.Diagnostic) bool {
+		return d.Code == plans.MoveLosesData || d.Code == plans.RiskyCopy
+	})
+}
+
+func decidesRisksOfMoves(key plans.Key) bool {
+	return key.Field == plans.FieldConsent || slices.ContainsFunc(plans.RiskyConfigs, func(name string) bool {
+		return key.Item == name || key == plans.DefaultKey(name)
+	})
+}
