@@ -108,14 +108,14 @@ func (r *reviewer) checkCorrectedParts(pr *PullRequest, changes []*change) {
 		d := diag.Diagnostic{Severity: diag.SeverityError, Code: CodeConflict}
 		if isOwnCorrection[part.address] {
 			targets := lists.Map(blocks, plans.Address.Target)
-			d.Summary = "The cluster differs from the repaired files of " + part.address.Describe()
-			d.Detail = "First merge a repair that declares what the cluster has. After its job, update this pull request."
+			d.Summary = "The cluster differs from the corrected files of " + part.address.Describe()
+			d.Detail = "First merge a correction that declares what the cluster has. After its job, update this pull request."
 			d.Remedies = []diag.Remedy{{
-				Purpose: "To apply the repaired files from this branch",
+				Purpose: "To apply the corrected files from this branch",
 				Command: phrase.ApplyCommand.With(phrase.TargetFlags(targets)...),
 			}}
 		} else {
-			d.Summary = "No job has applied an earlier merge that repairs " + part.address.Describe()
+			d.Summary = "No job has applied an earlier merge that corrects " + part.address.Describe()
 			d.Detail = awaitEarlierJob
 		}
 		r.plan.Diagnostics = append(r.plan.Diagnostics, d)

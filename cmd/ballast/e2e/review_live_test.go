@@ -302,7 +302,7 @@ func TestALiveReviewPredictsTheRepairOfAFolderThatWasNeverApplied(t *testing.T) 
 		t.Run(name, func(t *testing.T) {
 			b := repair(t)
 			if c.target != "" {
-				b.reviewLive(exitError, ownerOfA, "differs from the repaired files", "ballast apply -target "+c.target)
+				b.reviewLive(exitError, ownerOfA, "differs from the corrected files", "ballast apply -target "+c.target)
 				b.ballast(exitDone, "", "apply", "-auto-approve", "-target", c.target)
 			} else {
 				b.commit(ownerOfA)
@@ -334,7 +334,7 @@ func TestARepairIsComparedWithTheClusterUnderItsNewOwner(t *testing.T) {
 			if c.folder != "" {
 				b.write("teams/u/main.hcl", c.folder)
 			}
-			b.reviewLive(exitError, c.top, "differs from the repaired files", "ballast apply -target "+c.target)
+			b.reviewLive(exitError, c.top, "differs from the corrected files", "ballast apply -target "+c.target)
 			b.job(exitPartWay, "Conflict")
 		})
 	}
@@ -342,7 +342,7 @@ func TestARepairIsComparedWithTheClusterUnderItsNewOwner(t *testing.T) {
 
 func TestARepairThatOnlyRevokesIsNotIdle(t *testing.T) {
 	b := newBranch(t, `principal "User:app" { reads = local.missing }`, readACL("User:app", "a"))
-	b.reviewLive(exitError, `principal "User:app" { reads = [] }`, "differs from the repaired files")
+	b.reviewLive(exitError, `principal "User:app" { reads = [] }`, "differs from the corrected files")
 	b.job(exitPartWay, "Conflict")
 }
 
