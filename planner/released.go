@@ -17,7 +17,8 @@ import (
 func ReleasedMoves(
 	base, head *config.Desired, live *state.Snapshot, edited []plans.Key,
 ) (released []plans.Change, warnings []diag.Diagnostic) {
-	if !slices.ContainsFunc(edited, decidesRisksOfMoves) || !plans.MovesMayBeRisky(live) {
+	endsOrAcceptsRisk := slices.ContainsFunc(edited, isRiskyConfig) || addsConsent(base, head)
+	if !endsOrAcceptsRisk || !plans.MovesMayBeRisky(live) {
 		return nil, nil
 	}
 	var held []string
@@ -38,8 +39,21 @@ func ReleasedMoves(
 	})
 }
 
-func decidesRisksOfMoves(key plans.Key) bool {
-	return key.Field == plans.FieldConsent || slices.ContainsFunc(plans.RiskyConfigs, func(name string) bool {
+func isRiskyConfig(key plans.Key) bool {
+	return slices.ContainsFunc(plans.RiskyConfigs, func(name string) bool {
 		return key.Item == name || key == plans.DefaultKey(name)
 	})
+}
+
+// addsConsent reports whether an allow_data_loss of head accepts more than base does.
+func addsConsent(base, head *config.Desired) bool {
+	toDefaults := func(b config.ValueBlock) bool {
+		was := base.ValueBlock(b.Entity)
+		return b.AllowDataLoss.IsGiven() && (was == nil || !was.AllowDataLoss.Covers(b.AllowDataLoss))
+	}
+	toTopic := func(t config.Topic) bool {
+		was := base.Topic(t.Name)
+		return t.AllowDataLoss.IsGiven() && (was == nil || !was.AllowDataLoss.Covers(t.AllowDataLoss))
+	}
+	return slices.ContainsFunc(head.Values, toDefaults) || slices.ContainsFunc(head.Topics, toTopic)
 }
