@@ -22,7 +22,8 @@
 //
 // A broker's write delay is how long producers wait for the broker. The limit is the delay before the copies, plus
 // max_write_delay. Single readings are erratic: even at a good rate, one in five is above the limit. But their mean
-// rises steadily with the rate, so the mean steers. A run starts at 5 MB/s, and then follows two rules:
+// rises steadily with the rate, so the mean steers. A reading above the limit counts as the limit. A run starts at
+// 5 MB/s, and then follows two rules:
 //
 //  1. The rate moves to where the mean delay would be 0.4 of max_write_delay. Twice the rate is assumed to cause four
 //     times the delay, so the new rate is the mean rate times √(0.4 / mean delay). For example, a broker has copied
