@@ -122,8 +122,8 @@ func BenchmarkKafkaBehindLinks(b *testing.B) {
 //
 //	make bench-kafka PICTURE=speed-and-delay.svg
 func BenchmarkKafkaSpeedAgainstDelay(b *testing.B) {
-	// Runs of one build differ a lot: from 2.7 to 4.9 times, and from 0.9 to 1.5 s.
-	const mostRatio, mostP99 = 5.5, 2 * time.Second
+	// Runs of one build differ a lot, so the limits are wide.
+	const mostRatio, mostP99 = 4.5, 2 * time.Second
 	s := scenario{network: defaultFetches, partitionBytes: 25 * mb}
 	var points []point
 	for _, rate := range []int64{7, 9, 11} {
