@@ -1,7 +1,6 @@
 package workflow
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -100,8 +99,8 @@ topic "a" {
 		os.WriteFile(filepath.Join(ws.Options.Dir, journal.LocalDir, "id.journal"), []byte("damaged\ndamaged\n"), 0o644))
 	// The journal can respond again by the time that the run starts, so the refusal must come before that.
 	_, err := Apply(t.Context(), ws.Options, ApplyRequest{AutoApprove: true, Execute: executeNothing})
-	refusal, isRefused := errors.AsType[*diag.Failure](err)
-	assert.True(t, isRefused)
+	refusal := diag.AsRefusal(err)
+	require.NotNil(t, refusal)
 	assert.EqualValues(t, "unattended_loss", refusal.Code)
 }
 
