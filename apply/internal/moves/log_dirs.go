@@ -194,8 +194,7 @@ func (k *MoveLogDir) partitionsToRead(tasks []*step.Task, now time.Time) map[sta
 	for _, t := range tasks {
 		id := t.DirMove.Broker
 		canAsk := k.session.View.Alive[id] && !now.Before(k.brokers[id].askAgain)
-		awaitsOtherTask := t.AwaitsTask
-		if canAsk && !awaitsOtherTask {
+		if canAsk && !t.AwaitsTask {
 			ask[id] = append(ask[id], t.Partition())
 		}
 	}
