@@ -2,6 +2,7 @@ package planner_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -53,6 +54,28 @@ func TestAPartialPlanSaysWhatItLeavesOut(t *testing.T) {
 		assert.Contains(t, detail, want)
 	}
 	unchanged(t, p, "alpha")
+}
+
+func TestAPartialPlanNamesADrainOnlyIfTheBrokerMustBeEmptied(t *testing.T) {
+	deadDir := config.LogDirs{{Path: "/a", Dead: true}}
+	for name, test := range map[string]struct {
+		block       config.Broker
+		isUndrained bool
+	}{
+		"a dead log dir": {block: config.Broker{ID: 2, LogDirs: deadDir}},
+		"and a drain":    {block: config.Broker{ID: 2, LogDirs: deadDir, Drain: true}, isUndrained: true},
+		"and a drain of the other log dir": {
+			block: config.Broker{ID: 2, LogDirs: append(deadDir, config.LogDir{Path: "/b", Drain: true})}, isUndrained: true,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := withLogDirs(given.Cluster(3, 0, topic("alpha", given.On(1)), topic("beta", given.On(2))), 2, 900, 900)
+			s.Broker(2).LogDirs[0].Offline = true
+			d := declareBroker(desired(declaredTopic("alpha", 1, 1), declaredTopic("beta", 1, 1)), test.block)
+			detail := diagnostic(t, planner.Make(d, s, planner.Options{Targets: []string{"topic.alpha"}}), "partial_plan").Detail
+			assert.Equal(t, test.isUndrained, strings.Contains(detail, "does not drain broker 2"), detail)
+		})
+	}
 }
 
 func TestAPartialPlanThatDependsOnNothingSaysOnlyThatItIsOne(t *testing.T) {
