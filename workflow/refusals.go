@@ -232,6 +232,7 @@ func asDiagnostics(err error) []diag.Diagnostic {
 		return nil
 	}
 	d := refusal.Diagnostic
+	d.IsFromApply = true
 	d.Detail = strings.Join(strings.Fields(strings.Join(refusal.Items, " ")+" "+d.Detail), " ")
 	return []diag.Diagnostic{d}
 }

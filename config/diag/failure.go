@@ -15,12 +15,14 @@ type Failure struct {
 	Diagnostic
 	// Items has one line for each thing that a refusal is about. They stand before the Detail.
 	Items []string
+	// isRefusal is true for the result of Refuse.
+	isRefusal bool
 }
 
 func (e *Failure) Error() string { return strings.TrimSpace(e.Summary + "\n\n" + e.wholeDetail()) }
 
 func (e *Failure) wholeDetail() string {
-	if !e.IsFromApply {
+	if !e.isRefusal {
 		return e.Detail
 	}
 	lines := lists.Map(e.Items, func(item string) string { return "  " + item })
@@ -31,7 +33,7 @@ func (e *Failure) wholeDetail() string {
 // user can do.
 func Refuse(code Code, summary, next string, remedies ...Remedy) *Failure {
 	return &Failure{
-		Severity: SeverityError, Code: code, Summary: summary, Detail: next, Remedies: remedies, IsFromApply: true,
+		Severity: SeverityError, Code: code, Summary: summary, Detail: next, Remedies: remedies, isRefusal: true,
 	}
 }
 
@@ -47,7 +49,7 @@ func RefuseIfAny(items []string, code Code, summary, next string, remedies ...Re
 
 // AsRefusal returns the result of Refuse that err wraps, or nil.
 func AsRefusal(err error) *Failure {
-	if f, ok := errors.AsType[*Failure](err); ok && f.IsFromApply {
+	if f, ok := errors.AsType[*Failure](err); ok && f.isRefusal {
 		return f
 	}
 	return nil
@@ -103,7 +105,7 @@ func WithCode(code Code, err error) error {
 func FromError(err error, code Code) Diagnostic {
 	if f, ok := errors.AsType[*Failure](err); ok {
 		d := f.Diagnostic
-		d.Code, d.Detail, d.IsFromApply = cmp.Or(d.Code, code), f.wholeDetail(), false
+		d.Code, d.Detail = cmp.Or(d.Code, code), f.wholeDetail()
 		d.Remedies = RemediesOf(err) // An error that wraps f can have its own remedies, which replace those of f.
 		return d
 	}
