@@ -264,6 +264,7 @@ func (m measuredCluster) Snapshot(ctx context.Context) (*state.Snapshot, error) 
 		m.AddVoters(ctx, snap)
 		m.ws.addClassicGroups(ctx, m.ws.declarations(), snap)
 		m.ws.noteJournalHealth(snap)
+		m.ws.noteEmptyBrokers(snap)
 	}
 	return snap, err
 }
