@@ -13,7 +13,7 @@
 //	takeover.go     which of ballast's running moves are replaced, and which leaders leave demoted brokers at once
 //	log_dirs.go     which log dir of a broker holds each replica; package logdirs decides
 //	hosted.go       replaces the stages about brokers if the cluster places replicas itself
-//	unmet.go        which declarations the plan leaves unfulfilled; unmovable.go plans again if a topic cannot move
+//	unmet.go        which declarations the plan leaves unfulfilled; guard_unmovable.go handles topics that cannot move
 //	verify.go       checks the result of the steps, which replay.go runs in memory
 //	summary.go      totals, and what the plan assumes; broker_table.go compares the brokers
 //	estimate.go     how long the moves take; space_checks.go fails a plan that does not fit on the disks
@@ -38,5 +38,5 @@
 //	domain    a rack or a site; its bounds are the fewest and the most replicas that a partition can have there
 //
 // Package plans has the plan document and the order of its steps. Before a saved plan is
-// applied, declared.go compares it with the configuration, and policies.go with its policies.
+// applied, declared.go compares it with the configuration, and policy_saved_plan.go with its policies.
 package planner
