@@ -23,7 +23,8 @@
 //	errors.go        separates errors that block everything from those that block one part
 //	declarations.go  turns a configuration into keys and values, and compares two of them
 //	changes.go       collects the new and the open changes, and the old values that each one can overwrite
-//	dependent.go     adds the unedited placement rules whose meaning the merge changes, and defers them in incidents
+//	dependent.go     adds the unedited placement rules that a topic would no longer meet after the merge
+//	deferred.go      makes those rules wait for a pause, a drain, a repair, a stopped broker or an edit
 //	evaluate.go      decides whether a change is done, conflicts, waits or is written
 //	values.go        makes those decisions for quotas and broker defaults
 //	logins.go        keeps a merge from losing a password, or from leaving a user without one

@@ -20,8 +20,8 @@ const (
 	evenA        = "topic \"a\" {\nreplicas { balance = \"topic\" }\n}\n"
 	heavyBroker3 = "broker \"3\" { weight = 3 }\n"
 
-	canCopyMore    = "can copy more than this review shows"
-	leavesMovesOut = "Jobs leave those out, because "
+	canCopyMore = "can copy more than this review shows"
+	aIsPending  = `Pending: topic "a": replicas: `
 )
 
 // newEvenBranch returns a branch whose topic "a" has two replicas on each of four brokers.
@@ -64,7 +64,7 @@ func TestAJobFinishesWhatItsMergeCauses(t *testing.T) {
 	b.reviewLive(exitDone, evenA+heavyBroker3, "copies 2 replicas", "!"+canCopyMore)
 	b.review(exitDone, canCopyMore)
 	b.ballast(exitDone, "pending", "drift")
-	assert.NotContains(t, unwrapped(b.job(exitDone, "2 replicas")), leavesMovesOut)
+	assert.NotContains(t, unwrapped(b.job(exitDone, "2 replicas")), aIsPending)
 	b.ballast(exitDone, "No drift", "drift")
 }
 
@@ -133,7 +133,7 @@ func TestDependentRulesMoveNoTopicThatSomebodyHasPlaced(t *testing.T) {
 		b.moveByHand("a", 1, 2, 1)
 		b.forgeKey(topicKey("a", plans.FieldReplicas), b.git("rev-parse", "HEAD"), "prod")
 		assert.Contains(t, b.mergeWithoutMoves(evenA+topicC), "Dropped")
-		assert.NotContains(t, b.mergeWithoutMoves(evenA+heavyBroker3), leavesMovesOut)
+		assert.NotContains(t, b.mergeWithoutMoves(evenA+heavyBroker3), aIsPending)
 	})
 	t.Run("by cancel", func(t *testing.T) {
 		b := newEvenBranch(t, evenA)
@@ -142,48 +142,47 @@ func TestDependentRulesMoveNoTopicThatSomebodyHasPlaced(t *testing.T) {
 	})
 }
 
-func TestAJobSaysWhichMovesItLeavesOut(t *testing.T) {
+func TestDependentMovesWaitBehindADrain(t *testing.T) {
 	t.Parallel()
-	cancelDrain := func(b *branch) { b.mergeAndCancel(evenA + drain1) }
-	for name, c := range map[string]struct {
-		prepare   func(*branch)
-		more, why string
-	}{
-		"a pending drain":   {func(b *branch) { b.mergeInPause(evenA + drain1) }, drain1, "a drain of broker 1 is unfinished"},
-		"a cancelled drain": {cancelDrain, drain1, "a drain of broker 1 was cancelled"},
-		"its revert":        {cancelDrain, "", "a drain of broker 1 was cancelled"},
-		"a stopped broker":  {func(b *branch) { require.NoError(b, b.box.StopBroker(4)) }, "", "broker 4 is down"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			b := newEvenBranch(t, evenA)
-			c.prepare(b)
-			b.reviewLive(exitDone, evenA+heavyBroker3+c.more, canCopyMore, leavesMovesOut+c.why, "!no changes")
-			assert.Contains(t, b.mergeWithoutMoves(evenA+heavyBroker3+c.more), leavesMovesOut+c.why)
-			assert.NotContains(t, b.mergeWithoutMoves(evenA+heavyBroker3+c.more), leavesMovesOut)
-		})
-	}
-	t.Run("a repair", func(t *testing.T) {
+	const behindDrain = "the drain of broker 1 comes first"
+	t.Run("that is new", func(t *testing.T) {
 		b := newEvenBranch(t, evenA)
-		require.NoError(t, b.box.StopBroker(4))
-		out := b.merge(exitDone, "", evenA+heavyBroker3+`broker "4" { dead = true }`)
-		assert.Contains(t, unwrapped(out), leavesMovesOut+"a repair of broker 4 is unfinished")
+		b.reviewLive(exitDone, evenA+`broker "2" { weight = 3 }`+"\n"+drain1, canCopyMore, behindDrain, "copies 2 replicas")
+		assert.Contains(t, unwrapped(b.job(exitDone, "2 replicas copied")), aIsPending+behindDrain)
+		b.ballast(exitDone, "pending", "drift")
+		b.job(exitDone, "")
+		b.checkNothingIsOpen()
+		b.ballast(exitDone, "No drift", "drift")
 	})
-	t.Run("the last moves of a drain", func(t *testing.T) {
+	t.Run("that makes its last moves", func(t *testing.T) {
 		b := newEvenBranch(t, evenA)
 		b.box.StallMove("a", 0)
 		b.commit(evenA + drain1)
 		b.applyUntil(func(s *state.Snapshot) bool { return !s.Topic("a").HasReplicasOn(1) }, "-changed")(os.Interrupt)
-		b.reviewLive(exitDone, evenA+heavyBroker3+drain1, canCopyMore, leavesMovesOut+"a drain of broker 1 is unfinished")
+		b.reviewLive(exitDone, evenA+heavyBroker3+drain1, canCopyMore)
 	})
-	t.Run("a policy, in the result of the right pull request", func(t *testing.T) {
-		base := evenA + houseRule("plan.replicas_added == 0")
-		b := newEvenBranch(t, base)
-		weight, other := b.commit(base+heavyBroker3), b.commit(base+heavyBroker3+topicC)
-		got := b.reportingJob(exitDone)
-		b.expectResults(got, results{weight: "can leave drift.*Policy.*ballast drift", other: "Created"})
-		assert.NotContains(t, got[other], "drift")
-		b.ballast(exitChanges, "not spread evenly", "drift")
+	t.Run("that was cancelled, until a job has applied its revert", func(t *testing.T) {
+		b := newEvenBranch(t, evenA)
+		b.mergeAndCancel(evenA + drain1)
+		b.reviewLive(exitDone, evenA+heavyBroker3+drain1, canCopyMore, behindDrain, "!no changes")
+		assert.Contains(t, b.mergeWithoutMoves(evenA+heavyBroker3+drain1), aIsPending+behindDrain)
+		assert.Contains(t, b.mergeWithoutMoves(evenA+heavyBroker3), aIsPending+behindDrain)
+		b.job(exitDone, "2 replicas copied")
+		b.checkNothingIsOpen()
 	})
+}
+
+func TestDependentMovesThatAPolicyForbidsStayPending(t *testing.T) {
+	base := evenA + houseRule("plan.replicas_added == 0")
+	b := newEvenBranch(t, base)
+	b.reviewLive(exitDone, base+heavyBroker3, "drift fails afterwards", "Change that policy")
+	weight, other := b.git("rev-parse", "HEAD"), b.commit(base+heavyBroker3+topicC)
+	got := b.reportingJob(exitDone)
+	b.expectResults(got, results{weight: "still pending.*Policy", other: "Created"})
+	assert.Contains(t, unwrapped(b.job(exitDone, "")), aIsPending+"its moves cannot start")
+	assert.Contains(t, unwrapped(b.ballast(exitChanges, "", "drift")), "Change that policy")
+	b.merge(exitDone, "2 replicas copied", evenA+heavyBroker3+topicC)
+	b.checkNothingIsOpen()
 }
 
 func TestReorderingTheExcludedTopicsStartsNoRebalance(t *testing.T) {
@@ -310,7 +309,7 @@ func TestARepairComesBeforeARefill(t *testing.T) {
 		b.box.StallMove("a", 1)
 		b.commit(topicA + dead2)
 		b.applyUntil(func(s *state.Snapshot) bool { return s.Topic("a").InFlight() }, "-changed")(os.Interrupt)
-		b.job(exitPartWay, "a repair comes first", "-max-duration", "1s")
+		b.job(exitPartWay, "the repair of broker 2 comes first", "-max-duration", "1s")
 		assert.Equal(t, given.On(1, 5, 4), b.listsOfA()[0])
 		b.box.ResumeMove("a", 1)
 	})
@@ -336,13 +335,24 @@ func TestARepairComesBeforeARefill(t *testing.T) {
 	})
 }
 
-func TestTheAdviceForADrainOfARequiredLeaderWorks(t *testing.T) {
+func TestALaterJobReplacesARequiredLeaderThatWasDrained(t *testing.T) {
 	required := topicWith("a", "leaders {\nbrokers = [1, 3]\nrequired = true\n}")
 	b := newBranchInRacks(t, "x y y x", required, given.Topic("a", given.On(1, 2)))
-	b.reviewLive(exitDone, required+drain1, "ballast apply -target topic.a:replicas")
+	b.reviewLive(exitDone, required+drain1, canCopyMore, "!will fail")
 	b.job(exitDone, "Broker 1 is empty")
-	b.apply(exitDone, "", "topic.a:replicas")
+	b.job(exitDone, "")
 	b.checkLeaderOfA(3)
+}
+
+func TestARequiredLeaderReturnsAfterTheDrainOfItsOnlyBroker(t *testing.T) {
+	slow.Test(t, "runs many jobs")
+	required := topicWith("a", "leaders {\nbrokers = [1]\nrequired = true\n}")
+	b := newBranchInRacks(t, "r r r", required, given.Topic("a", given.On(1, 2)))
+	b.merge(exitDone, "Broker 1 is empty", required+drain1)
+	b.job(exitDone, "Pending")
+	b.ballast(exitChanges, "required", "drift")
+	b.merge(exitDone, "1 replica copied", required)
+	b.checkLeaderOfA(1)
 }
 
 func TestAReviewListsAWeightThatMovesNothing(t *testing.T) {

@@ -8,13 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
 	"ballast/test/slow"
 )
 
 // TestRandomHistoriesLeaveNoDrift merges random edits of placement rules and broker blocks on a healthy cluster. After
-// a green review, the job must pass, and drift must be quiet. docs/explanations/merges.md lists the exceptions.
+// a green review, the job must pass, and drift must be quiet.
 func TestRandomHistoriesLeaveNoDrift(t *testing.T) {
 	slow.Test(t, "plays many random merges")
 	t.Parallel()
@@ -99,13 +97,11 @@ func (b *branch) mergeRandomPlacement(base placementFiles, random *rand.Rand) pl
 		b.git("reset", "--hard", "HEAD~1")
 		return base
 	}
-	require.NotContains(b, unwrapped(b.job(exitDone, "")), leavesMovesOut)
-	for at, line := range head {
-		// A drain copies only its own replicas, which can be too few for these rules.
-		if drains && (strings.Contains(line, "balance") || strings.Contains(line, "required")) {
-			b.apply(exitDone, "", "topic."+at.block)
-		}
+	b.job(exitDone, "")
+	if drains { // A drain copies only its own replicas, which can be too few for the topics' rules.
+		b.job(exitDone, "")
 	}
+	b.checkNothingIsOpen()
 	b.ballast(exitDone, "No drift", "drift")
 	return head
 }

@@ -42,7 +42,7 @@ func noteList(o layout.Options, heading string, notes merge.Notes) outline {
 	timesGiven := map[string]int{}
 	for _, note := range slices.Concat(others, earlier[:shown]) {
 		timesGiven[note.Reason]++
-		if note.Own && note.Label == merge.Pending && timesGiven[note.Reason] > layout.FoldTopics && !o.Full {
+		if note.Label == merge.Pending && timesGiven[note.Reason] > layout.FoldTopics && !o.Full {
 			list.folded++
 			continue
 		}
@@ -67,8 +67,8 @@ func WithoutNotedReasons(r apply.Result, notes merge.Notes) apply.Result {
 	return r
 }
 
-// RemainingWork writes the work that a job has left without failing for it: that of earlier merges, and the moves that
-// it has left out.
+// RemainingWork writes the work that a job has left without failing for it: that of earlier merges, and what no job
+// does.
 func RemainingWork(w io.Writer, a workflow.Applied, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		if words := describeEarlierWork(a.LeftOpen, a.Result, o); words != "" {
