@@ -141,7 +141,9 @@ func looseKey(d Diagnostic) groupKey {
 	code := Lookup(d.Code)
 	isIgnorableClientWarning := code.Kind == Clients && code.Off != Never
 	switch {
-	case d.Severity == SeverityError:
+	case IsError(d) && d.Waits:
+		return codeKey(d, "wait for a similar reason")
+	case IsError(d):
 		return codeKey(d, "have errors of this kind")
 	case code.Plural != "":
 		return codeKey(d, code.Plural)

@@ -100,14 +100,16 @@ func (o PrintOptions) styled(style, text string) string {
 
 func printHeadline(out io.Writer, d diag.Diagnostic, o PrintOptions) {
 	severity := o.styled(ansiRed, "Error:")
-	if d.Severity == diag.SeverityWarning {
+	if d.Waits {
+		severity = o.styled(ansiYellow, "Waiting:")
+	} else if d.Severity == diag.SeverityWarning {
 		severity = o.styled(ansiYellow, "Warning:")
 	}
 	summary := d.Summary
 	if len(d.Clusters) > 0 {
 		summary += " (" + phrase.NounAndList("cluster", "%q", d.Clusters) + ")"
 	}
-	if d.Severity == diag.SeverityWarning && d.IsFinding() {
+	if !diag.ReadsAsError(d) && d.IsFinding() {
 		summary += " [" + strings.Join(diag.Names(d.Codes()), ", ") + "]"
 	}
 	summary = phrase.Safe(summary)

@@ -56,6 +56,8 @@ func (h Hold) IsError() bool { return h.Why.Class() != 0 && h.Until != UntilLate
 //	plan and apply         warning     see Hold.IsError             see Hold.IsError
 //	a job                  warning     warning                      warning
 //	a review (FailReview)  warning     error, if the review adds it warning
+//
+// The severity decides exit codes. Views call a hold "Waiting", unless it fails a review.
 func (p *Plan) Hold(h Hold) diag.Diagnostic {
 	state := Blocked
 	if h.Until == UntilLater {
@@ -72,6 +74,7 @@ func (p *Plan) Hold(h Hold) diag.Diagnostic {
 			h.Why.LeftOut = h.Why.Address
 		}
 	}
+	h.Why.Waits = !StopsPlan(h.Why)
 	p.Holds, p.Unmet = append(p.Holds, h), append(p.Unmet, h.Changes...)
 	return h.Why
 }
@@ -83,14 +86,38 @@ func (p *Plan) FailReview(isEdited func(Key) bool) {
 	for i, h := range p.Holds {
 		isOwn := h.IsError() || slices.ContainsFunc(h.Changes, func(u Unmet) bool { return isEdited(u.Key) })
 		if h.Until == UntilEdit && isOwn && !h.IsUrgent {
-			p.Holds[i].Why.Severity, fails[h.Why.Key()], p.Errored = diag.SeverityError, true, true
+			p.Holds[i].Why.Severity, p.Holds[i].Why.Waits = diag.SeverityError, false
+			fails[h.Why.Key()], p.Errored = true, true
 		}
 	}
 	for i, d := range p.Diagnostics {
 		if len(fails) > 0 && fails[d.Key()] {
-			p.Diagnostics[i].Severity = diag.SeverityError
+			p.Diagnostics[i].Severity, p.Diagnostics[i].Waits = diag.SeverityError, false
 		}
 	}
+}
+
+// markWaiting restores diag.Diagnostic.Waits, which a plan document does not have.
+func (p *Plan) markWaiting() {
+	waits := map[string]bool{}
+	for i := range p.Holds {
+		why := &p.Holds[i].Why
+		why.Waits = !StopsPlan(*why)
+		waits[why.Key()] = why.Waits
+	}
+	for i, d := range p.Diagnostics {
+		p.Diagnostics[i].Waits = len(waits) > 0 && waits[d.Key()]
+	}
+}
+
+// WaitingAddresses returns the sorted addresses whose changes are held back, without those that fail a review.
+func (p *Plan) WaitingAddresses() (addresses []Address) {
+	for _, h := range lists.Filter(p.Holds, func(h Hold) bool { return h.Why.Waits }) {
+		for _, u := range h.Changes {
+			addresses = append(addresses, u.Address)
+		}
+	}
+	return lists.SortedUnique(addresses)
 }
 
 // AwaitingDefaults returns the keys that wait for a broker default. See Hold.Needs.

@@ -186,7 +186,7 @@ func TestATargetDoesNotCloseATopicBeforeItsClientsHaveGrants(t *testing.T) {
 func TestAFirstACLWaitsWhileItsClientsCannotBeRead(t *testing.T) {
 	b := newBranchWithOpenClients(t)
 	heal := b.box.InjectFault(sandbox.Fault{Key: kmsg.ListGroups.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
-	b.reviewLive(exitDone, shopWritesA+shippingReadsA, "clients, cannot make all changes now")
+	b.reviewLive(exitDone, shopWritesA+shippingReadsA, "2 changes wait")
 	b.job(exitPartWay, "")
 	assert.Empty(t, b.liveACLs())
 	heal()

@@ -333,3 +333,28 @@ func TestAHoldDoesNotSplitAPlanThatAPolicyRefuses(t *testing.T) {
 		assert.NotNil(r, r.Snapshot().Topic("other"))
 	})
 }
+
+func TestAHoldReadsAsWaitingUnlessItFailsAReview(t *testing.T) {
+	t.Parallel()
+	onRemote(t, scene{before: withOpenClients}, func(r *remote) {
+		r.perform(steps(committing, running(exitDone, "apply -changed -since HEAD")))
+		r.declareIn("", auditReadsA+newTopic("fresh", 3))
+		committing(r)
+		saved, report := filepath.Join(r.TempDir(), "saved.plan"), filepath.Join(r.TempDir(), "report.md")
+
+		text := r.expect(exitError, "plan -out "+saved, "Waiting: The first ACL", "1 to create; 1 change waits.")
+		assert.NotRegexp(r, "(?i)error", text.String())
+		assert.Contains(r, r.run("show "+saved).out, "Waiting: The first ACL")
+		markdown := r.expect(exitError, "plan -format markdown", "**Waiting:** The first ACL", "1 change waits")
+		assert.NotRegexp(r, "(?i)error", markdown.String())
+		r.expect(exitError, "plan -json", `"error"`)
+		review := r.expect(exitError, "plan -base HEAD^", "Error: The first ACL", "1 error")
+		assert.NotRegexp(r, "Waiting|change waits", review.String())
+
+		job := r.exitsWith(exitPartWay, "apply -changed -report "+report).String()
+		assert.Equal(r, 1, strings.Count(job, "would lock out"), job)
+		assert.NotContains(r, job, "Error")
+		assert.Equal(r, 1, strings.Count(read(report), "would lock out"))
+		assert.Contains(r, read(report), "**Waiting:** The first ACL")
+	})
+}

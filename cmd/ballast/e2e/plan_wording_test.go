@@ -118,6 +118,7 @@ func TestAWarningAboutSeveralPrincipalsIsShownOnce(t *testing.T) {
 func TestAJobGivesALongReasonOnce(t *testing.T) {
 	b := newBranch(t, topicA)
 	out := b.merge(exitPartWay, "see the reason above", topicA+newTopic("wide", 9))
+	assert.Contains(t, out, "Error: Some merged changes are not applied")
 	assert.Equal(t, 1, strings.Count(unwrapped(out), "too few eligible brokers"), out)
 }
 

@@ -23,6 +23,11 @@ type exit int
 
 func (e exit) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
+// waitError is an error that is only about changes that must wait. It is printed as "Waiting".
+type waitError struct{ error }
+
+func (e waitError) Unwrap() error { return e.error }
+
 // fail returns an error for the user. The detail is a format string for args, and should end with what to do.
 func fail(summary, detail string, args ...any) error {
 	return diag.Fail(summary, detail, args...)
@@ -41,6 +46,7 @@ func printError(app *cli.App, err error) int {
 		return exitError
 	}
 	d := diag.FromError(err, "")
+	_, d.Waits = errors.AsType[waitError](err)
 	width := terminalWidth(app.ErrWriter)
 	o := hclfile.PrintOptions{Color: usesColor(app, app.ErrWriter), Width: width, WrapsSummary: width > 0}
 	invocationOf(app).Loaded.Print(app.ErrWriter, completeRemedies(app, d), o)

@@ -146,7 +146,7 @@ func (m *markdown) notices(p priority, noun string, list []diag.Diagnostic, o la
 // where no line can pass for one of ballast's.
 func noticeMarkdown(d diag.Diagnostic, o layout.Options) string {
 	label, beforeDetail, beforeRemedy := noticeLabel(d), "\n> ", "\n>\n> "
-	if diag.IsError(d) {
+	if diag.ReadsAsError(d) {
 		beforeRemedy = "\n\n"
 	}
 	if isConflict(d) { // Its detail has the first way on, and only quoted values.

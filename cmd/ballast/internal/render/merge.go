@@ -54,19 +54,6 @@ func noteList(o layout.Options, heading string, notes merge.Notes) outline {
 	return outline{list}
 }
 
-// WithoutNotedReasons returns the result with a reference in place of each long reason that MergeNotes has written.
-func WithoutNotedReasons(r apply.Result, notes merge.Notes) apply.Result {
-	const longReason = 100 // A shorter one is quicker to read than to look up.
-	isNoted := lists.Set(lists.Map(notes.Own(), func(n merge.Note) string { return phrase.JoinLines(n.Reason) }))
-	r.Remainder = lists.Map(r.Remainder, func(u plans.Unmet) plans.Unmet {
-		if isNoted[u.Reason] && len(u.Reason) >= longReason {
-			u.Reason = "see the reason above"
-		}
-		return u
-	})
-	return r
-}
-
 // RemainingWork writes the work that a job has left without failing for it: that of earlier merges, and what no job
 // does.
 func RemainingWork(w io.Writer, a workflow.Applied, o layout.Options) error {

@@ -14,8 +14,8 @@ import (
 	"ballast/workflow/merge"
 )
 
-// This file orders, merges and writes notices. A notice is a diagnostic as the user sees it: an error, a warning,
-// or the announcement that a change deletes data or affects clients.
+// This file orders, merges and writes notices. A notice is a diagnostic as the user sees it: an error, a change
+// that waits, a warning, or the announcement that a change deletes data or affects clients.
 
 // allNotices returns the diagnostics of a plan, the most severe first.
 func allNotices(p *plans.Plan) []diag.Diagnostic {
@@ -62,9 +62,9 @@ func rankWithinLabel(d diag.Diagnostic) int {
 // class.
 func severityClass(d diag.Diagnostic) string {
 	switch {
-	case d.Severity == diag.SeverityError:
+	case diag.ReadsAsError(d):
 		return "error"
-	case d.Kind() == diag.Loss:
+	case d.Kind() == diag.Loss && !d.Waits:
 		return "loss"
 	}
 	return "warning"
@@ -74,16 +74,21 @@ func severityClass(d diag.Diagnostic) string {
 const (
 	errorNoticeLabel   = "Error"
 	lossNoticeLabel    = "Deletes data"
+	waitingNoticeLabel = "Waiting"
 	clientsNoticeLabel = "Affects clients"
 	warningNoticeLabel = "Warning"
 )
 
 // noticeLabels lists all labels, the most severe first.
-var noticeLabels = []string{errorNoticeLabel, lossNoticeLabel, clientsNoticeLabel, warningNoticeLabel}
+var noticeLabels = []string{
+	errorNoticeLabel, lossNoticeLabel, waitingNoticeLabel, clientsNoticeLabel, warningNoticeLabel,
+}
 
 func noticeLabel(d diag.Diagnostic) string {
 	switch {
-	case d.Severity == diag.SeverityError:
+	case d.Waits:
+		return waitingNoticeLabel
+	case diag.IsError(d):
 		return errorNoticeLabel
 	case d.Kind() == diag.Loss:
 		return lossNoticeLabel
@@ -132,7 +137,7 @@ func otherTopicNames(d diag.Diagnostic, topics []string) string {
 // writeNotice writes an error or a warning, with its source line and its advice.
 func writeNotice(t *layout.Writer, d diag.Diagnostic) {
 	colour := layout.Yellow
-	if d.Severity == diag.SeverityError {
+	if diag.ReadsAsError(d) {
 		colour = layout.Red
 	}
 	label := t.Paint(colour, noticeLabel(d)+": ")
@@ -148,7 +153,7 @@ func writeNotice(t *layout.Writer, d diag.Diagnostic) {
 // codeSuffix returns the codes of a warning as " [CODE]". `ballast help` and ignore_warning blocks accept them.
 // It returns "" for an error.
 func codeSuffix(d diag.Diagnostic) string {
-	if d.Code == "" || d.Severity == diag.SeverityError {
+	if d.Code == "" || diag.ReadsAsError(d) || diag.IsError(d) && !d.IsFinding() {
 		return ""
 	}
 	return " [" + strings.Join(diag.Names(d.Codes()), ", ") + "]"
@@ -176,8 +181,11 @@ func writeBriefNotices(t *layout.Writer, list []diag.Diagnostic) {
 		if len(g.Others) > 0 {
 			line += fmt.Sprintf("; %d more like it", len(g.Others))
 		}
-		label := t.Paint(layout.Yellow, "Warning: ")
-		t.Painted(layout.Plain, label, "  ", line+codeSuffix(g.Diagnostic))
+		label := warningNoticeLabel
+		if g.Waits {
+			label = waitingNoticeLabel
+		}
+		t.Painted(layout.Plain, t.Paint(layout.Yellow, label+": "), "  ", line+codeSuffix(g.Diagnostic))
 	}
 	if len(list) > 0 {
 		t.Line("  %s", t.Paint(layout.Dim, "Use -full for details on each warning."))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -23,7 +24,7 @@ func summary(p *plans.Plan, objects []*object) string {
 	}
 	var line string
 	switch { // The most important reason comes first.
-	case p.Errored:
+	case showsErrors(p):
 		line = "Plan: nothing could be planned."
 	case p.LeavesLostReplicas():
 		line = "Plan: no lost replica can be repaired now. Read the warning about disk space."
@@ -40,6 +41,9 @@ func summary(p *plans.Plan, objects []*object) string {
 		line = "No changes."
 	default:
 		line = "No changes. " + describeUnchanged(p)
+	}
+	if waiting := describeWaiting(p); waiting != "" {
+		line += " " + waiting + "."
 	}
 	return line + sideEffects(p) + refusalSuffix(p)
 }
@@ -70,10 +74,13 @@ func refusalSuffix(p *plans.Plan) string {
 	switch {
 	case len(plans.ChangesWithoutConsent(p))+len(plans.ValueChangesWithoutConsent(p)) > 0:
 		return " Without allow_data_loss, apply will refuse."
-	case p.Errored: // The plan can be applied, so its errors concern only a part of it.
-		return " Left out because of errors: " + phrase.Few("%s", p.LeftOut()) + "."
-	case p.IsIncomplete():
-		unmet := lists.Map(p.UnmetAddresses(), plans.Address.Describe)
+	case showsErrors(p): // The plan can be applied, so its errors concern only a part of it.
+		leftOut := lists.Map(lists.Filter(p.Diagnostics, diag.ReadsAsError), func(d diag.Diagnostic) string {
+			return d.LeftOut
+		})
+		return " Left out because of errors: " + phrase.Few("%s", lists.SortedUnique(leftOut)) + "."
+	case len(unmetWithoutHold(p)) > 0:
+		unmet := lists.Map(unmetWithoutHold(p), plans.Address.Describe)
 		return " Apply cannot make all the declared changes to " + phrase.Few("%s", unmet) + "."
 	}
 	return ""

@@ -68,7 +68,7 @@ func writeMovedPartitions(t *layout.Writer, p *plans.Plan) {
 // writeSummaryLine writes the last line of a plan.
 func writeSummaryLine(t *layout.Writer, p *plans.Plan, objects []*object) {
 	style := layout.Bold
-	if p.Errored {
+	if showsErrors(p) {
 		style = layout.Red
 	}
 	t.Line("%s", t.Paint(style, summary(p, objects)))
@@ -87,7 +87,7 @@ func writePlanNotices(t *layout.Writer, p *plans.Plan) {
 		list = MergeSimilar(list)
 	}
 	for _, d := range list {
-		printedByCaller := t.ErrorsElsewhere && d.Severity == diag.SeverityError
+		printedByCaller := t.ErrorsElsewhere && diag.ReadsAsError(d)
 		if !describesDeletedRecords(d) && !printedByCaller {
 			writeNotice(t, d)
 		}
