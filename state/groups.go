@@ -1,6 +1,11 @@
 package state
 
-import "ballast/internal/lists"
+import (
+	"slices"
+	"time"
+
+	"ballast/internal/lists"
+)
 
 // GroupType is the protocol that coordinates a group. It is "" on brokers before 3.8.
 type GroupType string
@@ -64,6 +69,20 @@ type GroupMember struct {
 	Malformed string `json:"-"`
 }
 
+// Reads reports whether the member is known to subscribe to a topic.
+func (m GroupMember) Reads(topic string) bool {
+	isOfTopic := func(tp TopicPartition) bool { return tp.Topic == topic }
+	return slices.Contains(m.Topics, topic) || slices.ContainsFunc(m.Assigned, isOfTopic)
+}
+
+// IsUnsubscribed reports whether the group has members, and none of them subscribes to a topic. A pattern, a Streams
+// topology and a subscription that could not be read may cover any topic.
+func (g *Group) IsUnsubscribed(topic string) bool {
+	return len(g.Members) > 0 && g.Type != StreamsGroup && lists.All(g.Members, func(m GroupMember) bool {
+		return len(m.Topics) > 0 && m.Pattern == "" && !m.Reads(topic)
+	})
+}
+
 // GroupsReading has some groups, and the logs that they read.
 type GroupsReading struct {
 	// Cluster has all topics, but offsets only for the logs that were asked for. Its Unread leaves out GroupReading.Err.
@@ -79,6 +98,8 @@ type GroupReading struct {
 	// IsMissing means that the group does not exist.
 	IsMissing bool
 	Committed map[TopicPartition]int64
+	// WithMetadata lists the offsets with which a consumer has stored a text.
+	WithMetadata []TopicPartition
 	// Err says why the members or the offsets are unknown.
 	Err error
 }
@@ -93,4 +114,22 @@ func (g *GroupReading) Topics() (names []string) {
 		names = append(names, lists.Map(m.Assigned, func(tp TopicPartition) string { return tp.Topic })...)
 	}
 	return lists.SortedUnique(names)
+}
+
+// OffsetOf returns the group's offset in a partition, or NoOffset.
+func (g *GroupReading) OffsetOf(tp TopicPartition) int64 {
+	if offset, has := g.Committed[tp]; has {
+		return offset
+	}
+	return NoOffset
+}
+
+// Record describes a record without its content.
+type Record struct {
+	Offset int64
+	At     time.Time
+	// Bytes is the size of the key, the value and the headers, without compression.
+	Bytes int64
+	// IsAborted means that the record's transaction is known to be aborted. Only read_committed consumers omit it.
+	IsAborted bool
 }

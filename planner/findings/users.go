@@ -37,11 +37,8 @@ type Users struct {
 // Group is a consumer group of a topic.
 type Group struct {
 	Name string `json:"name"`
-	// Lag counts the records that the group has not read, in the partitions for which it has committed an offset.
-	Lag int64 `json:"lag"`
-	// Missed counts the records that were deleted before the group had read them. They are no part of Lag.
-	Missed int64 `json:"missed,omitempty"`
-	// NoOffsets means that no offset of the group is known, so that Lag says nothing.
+	state.Standing
+	// NoOffsets means that the group has no known offset in the topic, so that Lag says nothing.
 	NoOffsets bool `json:"no_offsets,omitempty"`
 	// Members counts the members that subscribe to the topic now.
 	Members int `json:"members,omitempty"`
@@ -50,12 +47,11 @@ type Group struct {
 }
 
 // isActive reports whether the group has members or unread records.
-func (g Group) isActive() bool { return g.Members > 0 || g.Lag > 0 }
+func (g Group) isActive() bool { return g.Members > 0 || g.Unread() > 0 }
 
 // UsersOf returns the traffic and the consumer groups of a topic.
 func UsersOf(t *state.Topic) Users {
 	u := Users{Writes: state.KnownRate(0), Reads: state.KnownRate(0)}
-	lags, missed := map[string]int64{}, map[string]int64{}
 	groupsKnown := true
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
@@ -66,33 +62,32 @@ func UsersOf(t *state.Topic) Users {
 		if p.WriteRate.BytesPerSecond > 0 && isObserved {
 			u.period = max(u.period, p.TrafficPeriod)
 		}
-		if p.Offsets == nil || p.Offsets.Committed == nil {
-			groupsKnown = false
-			continue
-		}
-		for group, offset := range p.Offsets.Committed {
-			unread, deleted := t.Backlog(p, group, offset)
-			lags[group] += unread
-			missed[group] += deleted
-		}
+		groupsKnown = groupsKnown && p.Offsets != nil && p.Offsets.Committed != nil
 	}
-	if groupsKnown {
-		u.Groups = []Group{} // An empty list means "no groups", and nil means "unknown".
+	if u.Groups = groupsOfTopic(t); groupsKnown {
+		u.Groups = state.NotNil(u.Groups) // An empty list means "no groups", and nil means "unknown".
 	}
-	names := slices.Concat(slices.Collect(maps.Keys(lags)), slices.Collect(maps.Keys(t.Members)), t.ShareGroups)
-	for _, name := range lists.SortedUnique(names) {
-		lag, hasOffsets := lags[name]
-		u.Groups = append(u.Groups, Group{
-			Name:      name,
-			Lag:       lag,
-			Missed:    missed[name],
-			NoOffsets: !hasOffsets,
-			Members:   t.Members[name],
-			Share:     slices.Contains(t.ShareGroups, name),
-		})
-	}
-	slices.SortStableFunc(u.Groups, func(a, b Group) int { return cmp.Compare(b.Lag, a.Lag) })
 	return u
+}
+
+// groupsOfTopic returns the groups with offsets or members, the furthest behind first.
+func groupsOfTopic(t *state.Topic) (groups []Group) {
+	committing := t.CommittingGroups()
+	names := slices.Concat(committing, slices.Collect(maps.Keys(t.Members)), t.ShareGroups)
+	for _, name := range lists.SortedUnique(names) {
+		g := Group{
+			Name: name, NoOffsets: !t.HasOffsetOf(name), Members: t.Members[name], Share: slices.Contains(t.ShareGroups, name),
+		}
+		_, commits := slices.BinarySearch(committing, name)
+		for i := range t.Partitions {
+			if p := &t.Partitions[i]; commits && p.Offsets != nil {
+				g.Standing = g.Plus(t.Standing(p, name, p.Offsets.OffsetOf(name)))
+			}
+		}
+		groups = append(groups, g)
+	}
+	slices.SortStableFunc(groups, func(a, b Group) int { return cmp.Compare(b.Unread(), a.Unread()) })
+	return groups
 }
 
 func sumOf(a, b state.Rate) state.Rate {
@@ -169,8 +164,10 @@ func (u Users) describeConsumers() string {
 // groupSentence names the first groups with their lags. It returns "" if there are none.
 func groupSentence(groups []Group) string {
 	return sentenceIf(len(groups) > 0, "Consumer groups: %s.", phrase.Fold(groups, 5, func(g Group) string {
-		position := phrase.Count(int(g.Lag), "record") + " behind"
-		if g.NoOffsets {
+		position := phrase.Count(int(g.Unread()), "record") + " behind"
+		if g.WithoutOffset > 0 {
+			position = "up to " + position
+		} else if g.NoOffsets {
 			position = "no offsets"
 		}
 		kind := sentenceIf(g.Share, "share group, ")

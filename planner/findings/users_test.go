@@ -37,7 +37,11 @@ func TestTheGroupsOfATopic(t *testing.T) {
 			topicWith("", committed(0, 9, at{"g": 5}), committed(0, 9, at{"g": 7})), groups{{Name: "g", Lag: 6}},
 		},
 		"deleted records": {topicWith("", committed(6, 9, at{"g": 2})), groups{{Name: "g", Lag: 3, Missed: 4}}},
-		"past the end":    {topicWith("", committed(0, 9, at{"g": 12})), groups{{Name: "g", Lag: 0}}},
+		"past the end":    {topicWith("", committed(0, 9, at{"g": 12})), groups{{Name: "g", BeyondEnd: true}}},
+		"a partition without an offset": {
+			topicWith("", committed(0, 9, at{"g": 9}), committed(2, 9, at{}), committed(4, 4, at{})),
+			groups{{Name: "g", WithoutOffset: 7}},
+		},
 		"by lag, then by name": {
 			topicWith("", committed(0, 9, at{"b": 8, "a": 8, "c": 1})),
 			groups{{Name: "c", Lag: 8}, {Name: "a", Lag: 1}, {Name: "b", Lag: 1}},
