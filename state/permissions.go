@@ -98,7 +98,11 @@ var iamActions = map[string]map[Operation][]string{
 		OpDescribeConfigs: {"DescribeTopicDynamicConfiguration"},
 		OpAlterConfigs:    {"AlterTopicDynamicConfiguration", "DescribeTopicDynamicConfiguration"},
 	},
-	"group": {OpDescribe: {"DescribeGroup"}, OpRead: {"AlterGroup", "DescribeGroup"}},
+	"group": {
+		OpDescribe: {"DescribeGroup"},
+		OpRead:     {"AlterGroup", "DescribeGroup"},
+		OpDelete:   {"DeleteGroup", "DescribeGroup"},
+	},
 	"cluster": {
 		OpDescribe:        {"DescribeCluster"},
 		OpAlter:           {"AlterCluster", "DescribeCluster"},

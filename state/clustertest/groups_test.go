@@ -71,6 +71,10 @@ func groups(t *testing.T, bootstrap []string, awaitTopics func(context.Context, 
 		})
 	}
 	t.Run("commits", func(t *testing.T) { commits(t, bootstrap, awaitTopics, "gt-commits") })
+	t.Run("deletions", func(t *testing.T) { deletions(t, bootstrap, awaitTopics, "gt-deletions") })
+	t.Run("deletions beside workers", func(t *testing.T) { workers(t, bootstrap, awaitTopics) })
+	t.Run("deletions leave configs", func(t *testing.T) { configsOfADeletedGroup(t, bootstrap, awaitTopics) })
+	t.Run("records", func(t *testing.T) { compressedRecords(t, bootstrap, awaitTopics) })
 	t.Run("one that rebalances", func(t *testing.T) { rebalancing(t, c, bootstrap) })
 }
 
@@ -166,6 +170,7 @@ func rebalancing(t *testing.T, c *kafka.Client, bootstrap []string) {
 	assert.Equal(t, req.MemberID, g.Members[0].ID)
 	assert.Nil(t, g.Members[0].Topics)
 	assert.Empty(t, g.Members[0].Malformed)
+	assert.False(t, g.IsUnsubscribed("other"), "the subscriptions are unknown")
 }
 
 func TestAGroupThatTheCoordinatorAssignsInApacheKafka(t *testing.T) {
@@ -188,7 +193,9 @@ func TestAGroupThatTheCoordinatorAssignsInApacheKafka(t *testing.T) {
 		return l.Name == "group-next" && l.Type == state.ConsumerGroup
 	}), "%+v", listed)
 	leave(t, c, "group-next", members)
-	commits(t, k.Bootstrap(), k.AwaitTopics, "gt-next-commits", kgo.Balancers(kgo.StickyBalancer()), kgo.ServerSideBalancer())
+	protocol := []kgo.Opt{kgo.Balancers(kgo.StickyBalancer()), kgo.ServerSideBalancer()}
+	commits(t, k.Bootstrap(), k.AwaitTopics, "gt-next-commits", protocol...)
+	deletions(t, k.Bootstrap(), k.AwaitTopics, "gt-next-deletions", protocol...)
 }
 
 // create creates a topic with one replica per partition, and deletes it when the test ends.

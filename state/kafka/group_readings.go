@@ -54,8 +54,8 @@ func (c *Client) readMembersAndOffsets(
 		if mayExist && !wasAsked {
 			offsets.err = errors.New("its coordinator has failed to return the offsets of other groups")
 		}
-		r := state.GroupReading{Group: g, Committed: offsets.committed, Err: cmp.Or(offsets.err, errs[i])}
-		if errors.Is(r.Err, kerr.GroupIDNotFound) {
+		r := state.GroupReading{Group: g, Committed: offsets.committed, WithMetadata: offsets.withMetadata}
+		if r.Err = cmp.Or(offsets.err, errs[i]); errors.Is(r.Err, kerr.GroupIDNotFound) {
 			r.IsMissing, r.Err = len(r.Committed) == 0, nil
 		}
 		readings = append(readings, r)

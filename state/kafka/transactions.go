@@ -14,7 +14,6 @@ import (
 // addOpenTransactions sets Positions.OpenTransaction of partitions that have offsets. That field only adds a hint to
 // the output, so failures are ignored.
 func (c *Client) addOpenTransactions(ctx context.Context, s *state.Snapshot, queries []state.OffsetQuery) {
-	const readCommitted = 1
 	askLeaders(queries, func(ofLeader []state.OffsetQuery) error {
 		req := offsetsRequest(ofLeader, consumerReplica, func(state.OffsetQuery) int64 { return latestOffset })
 		req.IsolationLevel = readCommitted

@@ -76,6 +76,7 @@ func init() {
 		{key: kmsg.DescribeLogDirs, min: 1, max: 5, handle: adapt(describeLogDirs)},
 		{key: kmsg.CreatePartitions, min: 0, max: 3, handle: adapt(createPartitions), writes: true},
 		{key: kmsg.DeleteGroups, min: 0, max: 2, handle: adapt(deleteGroups), writes: true},
+		{key: kmsg.OffsetDelete, min: 0, max: 0, handle: adapt(deleteOffsets), writes: true},
 		{key: kmsg.ElectLeaders, min: 0, max: 2, handle: adapt(electLeaders), writes: true},
 		{key: kmsg.IncrementalAlterConfigs, min: 0, max: 1, handle: adapt(alterConfigs), writes: true},
 		{key: kmsg.AlterPartitionAssignments, min: 0, max: 1, handle: adapt(alterReassignments), writes: true},

@@ -309,7 +309,7 @@ func deleteGroups(c *call, _ *kmsg.DeleteGroupsRequest, resp *kmsg.DeleteGroupsR
 			out.ErrorCode = code
 		case g.state == groupDead:
 			out.ErrorCode = kerr.GroupIDNotFound.Code
-		case g.state != groupEmpty:
+		case g.state != groupEmpty || g.showsSimulatedMembers():
 			out.ErrorCode = kerr.NonEmptyGroup.Code
 		default:
 			delete(c.sandbox.groups, g.name)

@@ -149,3 +149,41 @@ func (c *call) offsetsOfGroup(
 	}
 	return topics, 0
 }
+
+func deleteOffsets(c *call, req *kmsg.OffsetDeleteRequest, resp *kmsg.OffsetDeleteResponse) {
+	g, code := c.coordinatedGroup(req.Group)
+	switch {
+	case code != 0:
+	case g.state == groupDead || g.isShareGroup():
+		code = kerr.GroupIDNotFound.Code
+	case g.state != groupEmpty && g.protocolType != state.ConsumerProtocol:
+		code = kerr.NonEmptyGroup.Code
+	}
+	if resp.ErrorCode = code; code != 0 {
+		resp.Topics = nil
+	}
+	for _, t := range resp.Topics {
+		for j, p := range t.Partitions {
+			switch tp := (state.TopicPartition{Topic: t.Topic, Partition: p.Partition}); {
+			case c.partition(t.Topic, p.Partition) == nil:
+				t.Partitions[j].ErrorCode = kerr.UnknownTopicOrPartition.Code
+			case g.subscribes(t.Topic):
+				t.Partitions[j].ErrorCode = kerr.GroupSubscribedToTopic.Code
+			default:
+				delete(g.lags, tp)
+				delete(g.offsets, tp)
+			}
+		}
+	}
+}
+
+// subscribes reports whether a member subscribes to a topic. A subscription that cannot be read covers all topics.
+func (g *group) subscribes(topic string) bool {
+	if g.showsSimulatedMembers() {
+		return slices.Contains(slices.Concat(g.subscriptions...), topic)
+	}
+	return slices.ContainsFunc(g.active(), func(m *member) bool {
+		var subscription kmsg.ConsumerMemberMetadata
+		return subscription.ReadFrom(m.metadata(g.protocol)) != nil || slices.Contains(subscription.Topics, topic)
+	})
+}
