@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -44,36 +45,56 @@ func ReadFile(name, group string) (File, error) {
 	return file, nil
 }
 
+// maxLineBytes is far more than the longest names need. The CSV reader takes 40 bytes of memory for each comma.
+const maxLineBytes = 128 << 10
+
 func (f File) parse(text []byte, group string) error {
-	rows := csv.NewReader(bytes.NewReader(text))
+	input := &io.LimitedReader{R: bytes.NewReader(text)}
+	rows := csv.NewReader(input)
 	rows.FieldsPerRecord, rows.TrimLeadingSpace = -1, true
-	columns := 0
-	for {
+	for columns := 0; ; {
+		input.N = maxLineBytes
+		start := int(rows.InputOffset())
 		row, err := rows.Read()
-		if errors.Is(err, io.EOF) {
+		if input.N == 0 {
+			err = errors.New("it is too long")
+		} else if errors.Is(err, io.EOF) {
 			return nil
-		} else if err != nil {
-			return err
-		}
-		for len(row) > 0 && strings.TrimSpace(row[len(row)-1]) == "" { // Spreadsheets add empty cells.
-			row = row[:len(row)-1]
-		}
-		joined := strings.Join(lists.Map(row, strings.TrimSpace), ",")
-		isHeader := strings.TrimPrefix(strings.ToLower(joined), "group,") == "topic,partition,offset"
-		if len(row) == 0 || isHeader {
-			continue
-		}
-		// With a varying number of columns, the line orders,0,1,200 would pass for that of another group.
-		if columns = cmp.Or(columns, min(max(len(row), 3), 4)); len(row) != columns {
-			err = fmt.Errorf("it needs %d values, separated by commas", columns)
-		} else {
-			err = f.addRow(row, group)
+		} else if row = withoutFiller(row); err == nil && len(row) > 0 {
+			// With a varying number of columns, the line orders,0,1,200 would pass for that of another group.
+			if columns = cmp.Or(columns, min(max(len(row), 3), 4)); len(row) != columns {
+				err = fmt.Errorf("it needs %d values, separated by commas", columns)
+			} else {
+				err = f.addRow(row, group)
+			}
 		}
 		if err != nil {
-			line, _ := rows.FieldPos(0)
-			return fmt.Errorf("line %d is %s: %w", line, phrase.QuoteShort(joined, 80), err)
+			return lineError(text, start, err)
 		}
 	}
+}
+
+// withoutFiller removes what spreadsheets add: empty cells at the end of a row, and a header.
+func withoutFiller(row []string) []string {
+	for len(row) > 0 && strings.TrimSpace(row[len(row)-1]) == "" {
+		row = row[:len(row)-1]
+	}
+	joined := strings.Join(lists.Map(row, strings.TrimSpace), ",")
+	if strings.TrimPrefix(strings.ToLower(joined), "group,") == "topic,partition,offset" {
+		return nil
+	}
+	return row
+}
+
+// lineError names the first line from start on that is not empty, and what is wrong with it.
+func lineError(text []byte, start int, cause error) error {
+	rest := bytes.TrimLeft(text[start:], "\r\n")
+	line, _, _ := bytes.Cut(rest, []byte("\n"))
+	if bytes.ContainsAny(line, ";\t") && bytes.Count(line, []byte(",")) < 2 {
+		cause = errors.New("its values must be separated by commas, and not by semicolons or tabs")
+	}
+	number := 1 + bytes.Count(text[:len(text)-len(rest)], []byte("\n"))
+	return fmt.Errorf("line %d is %s: %w", number, phrase.QuoteShort(string(bytes.TrimSpace(line)), 80), cause)
 }
 
 // addRow adds a row of three or four values.
@@ -89,6 +110,8 @@ func (f File) addRow(row []string, group string) error {
 		return errors.New("the partition and the offset must consist of digits")
 	case len(row) == 4 && row[0] != group:
 		f.OtherGroups[row[0]] = true
+	case config.CheckTopicName(tp.Topic) != nil:
+		return config.CheckTopicName(tp.Topic)
 	case isRepeated && earlier != int64(offset):
 		return fmt.Errorf("an earlier line has offset %d for that partition", earlier)
 	default:

@@ -3,6 +3,7 @@ package offsets
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -42,7 +43,10 @@ func TestAnAmbiguousFileIsRefusedWithItsLine(t *testing.T) {
 	for text, cause := range map[string]string{
 		"":                                `no offsets of group "app"`,
 		"other,orders,0,1\n":              `no offsets of group "app"`,
-		"orders;0;1200\n":                 "separated by commas",
+		"orders;0;1200\n":                 "not by semicolons or tabs",
+		"\n\"orders\";\"0\";\"1\"\n":      `Line 2 is "\"orders\";\"0\";\"1\"": its values must be separated by commas`,
+		"orders\t0\t1200\n":               "not by semicolons or tabs",
+		"orders,0,1\nmy orders,0,1\n":     `Line 2 is "my orders,0,1": the topic name "my orders" has characters`,
 		"orders,1,7\norders,0,1,200\n":    `2 is "orders,0,1,200": it needs 3 values`,
 		"orders,0,1.2E+3\n":               "must consist of digits",
 		"orders,0,-1\n":                   "must consist of digits",
@@ -54,6 +58,17 @@ func TestAnAmbiguousFileIsRefusedWithItsLine(t *testing.T) {
 		t.Run(text, func(t *testing.T) {
 			_, err := readText(t, text)
 			require.ErrorContains(t, err, cause)
+		})
+	}
+}
+
+func TestAnEndlessLineIsRefusedEarly(t *testing.T) {
+	for name, cell := range map[string]string{"commas": ",", "quoted line breaks": "\"\n\","} {
+		t.Run(name, func(t *testing.T) {
+			_, err := readText(t, "orders,0,1\n"+strings.Repeat(cell, 1<<20))
+			require.ErrorContains(t, err, "Line 2 is")
+			require.ErrorContains(t, err, "it is too long")
+			assert.Less(t, len(err.Error()), 1000)
 		})
 	}
 }

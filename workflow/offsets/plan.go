@@ -3,6 +3,7 @@ package offsets
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,8 +14,8 @@ import (
 	"ballast/state"
 )
 
-// None is the old offset of a partition for which the group has never committed one.
-const None = -1
+// None is the old offset of a partition in which the group has none, and the new offset of a deletion.
+const None = state.NoOffset
 
 // Plan says what a reset changes.
 type Plan struct {
@@ -25,7 +26,9 @@ type Plan struct {
 	Similar string
 	// IsStreams means that the group belongs to a Kafka Streams application.
 	IsStreams bool
-	Changes   []Change
+	// MayHideTopics means that Before can lack the offsets of topics that the user may not describe.
+	MayHideTopics bool
+	Changes       []Change
 	// Gaps says whether a partition has offsets without records, so that its counts are upper limits. A partition has
 	// no entry if that is unknown.
 	Gaps map[state.TopicPartition]bool
@@ -36,43 +39,44 @@ type Change struct {
 	state.TopicPartition
 	Old, New int64
 	Log      state.Positions
+	// LogErr says why Log and Standing are unknown. Only a deletion goes on without them.
+	LogErr error
+	// Standing is where the group stands before the change. It is zero for a group that does not exist yet.
+	Standing state.Standing
+	// Listing is nil unless the change is part of a small skip.
+	Listing *Listing
 	// BeginsAt is the time of the log's first record if that is later than the requested Time, and otherwise zero.
 	BeginsAt time.Time
+	// MayBeEarly means that New is the start of the log, because Kafka cannot look up the requested Time.
+	MayBeEarly bool
+
+	topicID string
 }
 
-// Skipped returns how many records the change skips. It is negative if they are read again. Deleted records do not
-// count, and neither do those of a partition without an old offset.
+// Skipped returns how many offsets the change skips. It is negative if they are read again. Deleted records do not
+// count. Without an old offset, it is an upper limit.
 func (c Change) Skipped() int64 {
-	if c.Old == None || c.Old == c.New {
+	if c.New == None || c.Old == c.New || (c.Old == None && c.Standing.WithoutOffset == 0) {
 		return 0
 	}
-	return c.New - min(max(c.Old, c.Log.Earliest), c.Log.Latest)
+	return c.New - (c.Log.Latest - c.Standing.Unread())
 }
 
-// CanBeUndone reports whether the old offset is within the log.
-func (c Change) CanBeUndone() bool { return c.Log.Earliest <= c.Old && c.Old <= c.Log.Latest }
+// HasWrites reports whether the plan changes anything.
+func (p *Plan) HasWrites() bool { return p.DeletesGroup() || len(p.Changed()) > 0 }
 
 // Changed returns the changes that need a write.
 func (p *Plan) Changed() []Change {
 	return lists.Filter(p.Changes, func(c Change) bool { return c.Old != c.New })
 }
 
-// OldOffsets returns the offsets that the group has in the plan's partitions.
-func (p *Plan) OldOffsets() map[state.TopicPartition]int64 {
-	old := map[state.TopicPartition]int64{}
-	for _, c := range p.Changes {
-		if c.Old != None {
-			old[c.TopicPartition] = c.Old
-		}
-	}
-	return old
-}
-
 // NewOffsets returns the offsets to commit.
 func (p *Plan) NewOffsets() map[state.TopicPartition]int64 {
 	wanted := map[state.TopicPartition]int64{}
 	for _, c := range p.Changed() {
-		wanted[c.TopicPartition] = c.New
+		if c.New != None {
+			wanted[c.TopicPartition] = c.New
+		}
 	}
 	return wanted
 }
@@ -83,7 +87,7 @@ func Make(
 	r Request, reading *state.GroupsReading, partitions []state.TopicPartition, found state.FirstRecords,
 ) (*Plan, error) {
 	s, g := reading.Cluster, &reading.Groups[0]
-	p := &Plan{Request: r, Before: g, IsStreams: isStreams(s, g)}
+	p := &Plan{Request: r, Before: g, IsStreams: isStreams(s, g), MayHideTopics: s.IsUnread(state.PartTopicList)}
 	if g.IsMissing {
 		p.Similar = phrase.Nearest(r.Group, reading.Names)
 	}
@@ -125,12 +129,28 @@ func isStreams(s *state.Snapshot, g *state.GroupReading) bool {
 }
 
 func (p *Plan) change(s *state.Snapshot, tp state.TopicPartition, found state.FirstRecords) (Change, error) {
+	c := Change{TopicPartition: tp, Old: p.Before.OffsetOf(tp), New: None}
 	log, err := logOf(s, tp)
-	if err != nil {
-		return Change{}, err
+	if c.LogErr = err; err != nil {
+		if p.Deletes() && (p.DeletesGroup() || !c.IsGone()) {
+			return c, nil
+		}
+		return c, err
 	}
-	c := Change{TopicPartition: tp, Old: OffsetOf(p.Before, tp), Log: *log}
-	switch to := p.To.(type) {
+	t := s.Topic(tp.Topic)
+	c.Log, c.topicID = *log, t.ID
+	if !p.Before.IsMissing {
+		c.Standing = t.Standing(s.Partition(tp), p.Group, c.Old)
+	}
+	return c.moveTo(p.To, found)
+}
+
+// moveTo sets the new offset of a change.
+func (c Change) moveTo(target Target, found state.FirstRecords) (Change, error) {
+	log := &c.Log
+	switch to := target.(type) {
+	case Delete:
+		return c, nil
 	case Earliest:
 		c.New = log.Earliest
 	case Latest:
@@ -148,7 +168,7 @@ func (p *Plan) change(s *state.Snapshot, tp state.TopicPartition, found state.Fi
 		return c.atTime(to.Time, found)
 	case File:
 		var isInFile bool
-		if c.New, isInFile = to.Offsets[tp]; !isInFile {
+		if c.New, isInFile = to.Offsets[c.TopicPartition]; !isInFile {
 			return c, errors.New("the file has no offset for it")
 		} else if c.New == c.Old {
 			return c, nil
@@ -168,24 +188,22 @@ func (c Change) atTime(since time.Time, found state.FirstRecords) (Change, error
 	case first.Offset == c.Log.Earliest && first.At.After(since):
 		c.BeginsAt = first.At
 	}
-	c.New = first.Offset
+	c.New, c.MayBeEarly = first.Offset, first.MayBeEarly
 	return c, nil
 }
 
-// OffsetOf returns a group's offset in a partition, or None.
-func OffsetOf(g *state.GroupReading, tp state.TopicPartition) int64 {
-	if offset, has := g.Committed[tp]; has {
-		return offset
-	}
-	return None
-}
+// goneError means that a partition does not exist.
+type goneError struct{ error }
+
+// IsGone reports whether the change's partition does not exist.
+func (c Change) IsGone() bool { return errors.As(c.LogErr, new(goneError)) }
 
 func logOf(s *state.Snapshot, tp state.TopicPartition) (*state.Positions, error) {
 	switch t, p := s.Topic(tp.Topic), s.Partition(tp); {
 	case t == nil:
-		return nil, errors.New("the topic does not exist")
+		return nil, goneError{errors.New("the topic does not exist")}
 	case p == nil:
-		return nil, fmt.Errorf("the topic has only the partitions 0 to %d", len(t.Partitions)-1)
+		return nil, goneError{fmt.Errorf("the topic has only the partitions 0 to %d", len(t.Partitions)-1)}
 	case p.Leader == state.NoLeader:
 		return nil, errors.New("it has no leader")
 	case p.Offsets == nil:
@@ -207,14 +225,14 @@ func checkRange(log *state.Positions, offset int64) error {
 func (p *Plan) CheckCurrent(now *state.GroupsReading) error {
 	var problems []string
 	for _, c := range p.Changes {
-		log, err := logOf(now.Cluster, c.TopicPartition)
-		if offset := OffsetOf(&now.Groups[0], c.TopicPartition); offset != c.Old {
-			err = fmt.Errorf("the offset has changed from %s to %s", Format(c.Old), Format(offset))
-		} else if err == nil && c.New != c.Old {
-			err = checkRange(log, c.New)
-		}
-		if err != nil {
+		if err := c.checkCurrent(now); err != nil {
 			problems = append(problems, fmt.Sprintf("%s: %v", c.TopicPartition, err))
+		}
+	}
+	isPlanned := lists.Set(PartitionsOf(p.Changes))
+	for _, tp := range slices.SortedFunc(maps.Keys(now.Groups[0].Committed), state.TopicPartition.Compare) {
+		if p.DeletesGroup() && !isPlanned[tp] {
+			problems = append(problems, tp.String()+": the group has a new offset there")
 		}
 	}
 	if len(problems) > 0 {
@@ -222,6 +240,23 @@ func (p *Plan) CheckCurrent(now *state.GroupsReading) error {
 			"Stop any consumer that still commits offsets, and run the command again.")
 	}
 	return nil
+}
+
+func (c Change) checkCurrent(now *state.GroupsReading) error {
+	t, offset := now.Cluster.Topic(c.Topic), now.Groups[0].OffsetOf(c.TopicPartition)
+	switch {
+	case t != nil && t.HasDifferentID(&state.Topic{ID: c.topicID}):
+		return errors.New("the topic's id has changed, so it was deleted and created again")
+	case offset != c.Old:
+		return fmt.Errorf("the offset has changed from %s to %s", Format(c.Old), Format(offset))
+	case c.New == None:
+		return nil
+	}
+	log, err := logOf(now.Cluster, c.TopicPartition)
+	if err != nil || c.New == c.Old {
+		return err
+	}
+	return checkRange(log, c.New)
 }
 
 // Format returns an offset as text.

@@ -1,5 +1,5 @@
-// Package offsets plans a reset of a consumer group's offsets, and reads and writes files of offsets. It sends no
-// requests: see workflow.PlanReset. Start at plan.go.
+// Package offsets plans a reset or a deletion of a consumer group's offsets, and reads and writes files of offsets. It
+// sends no requests: see workflow.PlanReset. Start at plan.go.
 package offsets
 
 import (
@@ -44,6 +44,8 @@ type (
 	Shift int64
 	// Time is the first record at or after a time, or the end of a log that has none.
 	Time struct{ time.Time }
+	// Delete is no offset at all. Without Selected, the group itself is deleted.
+	Delete struct{}
 	// File has an offset for each of its partitions.
 	File struct {
 		Name    string
@@ -58,7 +60,36 @@ func (Latest) isTarget()   {}
 func (Offset) isTarget()   {}
 func (Shift) isTarget()    {}
 func (Time) isTarget()     {}
+func (Delete) isTarget()   {}
 func (File) isTarget()     {}
+
+// Deletes reports whether the request deletes offsets, with or without their group.
+func (r Request) Deletes() bool {
+	_, deletes := r.To.(Delete)
+	return deletes
+}
+
+// DeletesGroup reports whether the request deletes the whole group.
+func (r Request) DeletesGroup() bool { return r.Deletes() && len(r.Selected) == 0 }
+
+// Noun names the request in a message.
+func (r Request) Noun() string {
+	if r.Deletes() {
+		return "deletion"
+	}
+	return "reset"
+}
+
+// MembersToStop returns the members because of which Kafka would refuse the request. Only a deletion of some offsets
+// works beside members, and only beside consumers. Kafka checks the subscriptions that are unknown here.
+func (r Request) MembersToStop(g *state.GroupReading) []state.GroupMember {
+	hasConsumers := g.ProtocolType == state.ConsumerProtocol || g.Type == state.StreamsGroup
+	if !r.Deletes() || r.DeletesGroup() || !hasConsumers {
+		return g.Members
+	}
+	topics := r.Topics()
+	return lists.Filter(g.Members, func(m state.GroupMember) bool { return slices.ContainsFunc(topics, m.Reads) })
+}
 
 // Topics returns the topics that the request names, sorted. It is empty for a reset of the group's topics.
 func (r Request) Topics() []string {
@@ -80,6 +111,9 @@ func (r Request) Partitions(s *state.Snapshot, g *state.GroupReading) (list []st
 	case len(selected) > 0:
 	case isFile:
 		list = slices.Collect(maps.Keys(file.Offsets))
+	case r.Deletes():
+		list = slices.Collect(maps.Keys(g.Committed)) // These include the offsets in deleted topics.
+		fallthrough
 	default:
 		existing := lists.Filter(g.Topics(), func(name string) bool { return s.Topic(name) != nil })
 		selected = lists.Map(existing, func(name string) Selection { return Selection{Topic: name} })
@@ -120,6 +154,11 @@ func (r Request) expand(one Selection, t *state.Topic) (list []state.TopicPartit
 
 // FileCommand returns the command that applies a file, or only the given partitions of it.
 func FileCommand(group, file string, only ...state.TopicPartition) phrase.Command {
+	return Command(group, only...).With("-from-file", file)
+}
+
+// Command returns the start of a command for a group, or only for the given partitions of it.
+func Command(group string, only ...state.TopicPartition) phrase.Command {
 	command := phrase.Ballast("reset-offsets")
 	// A control character would be printed as an escape, and name another group. Without -group, the command asks for it.
 	if phrase.OneLine(group) == group {
@@ -129,5 +168,5 @@ func FileCommand(group, file string, only ...state.TopicPartition) phrase.Comman
 		ids := lists.Map(ofTopic, func(tp state.TopicPartition) string { return strconv.Itoa(int(tp.Partition)) })
 		command = append(command, "-topic", ofTopic[0].Topic+":"+strings.Join(ids, ","))
 	}
-	return command.With("-from-file", file)
+	return command
 }

@@ -51,7 +51,7 @@ func (s *clientStory) transactionsAndKafkasFilesAreUnderstood() {
 	export := script("--topic", "paid", "--to-latest", "--export", "--dry-run")
 	require.NoError(s, os.WriteFile(filepath.Join(l.dir, "export.csv"), []byte(export), 0o644))
 	out := l.reset(exitDone, "audit", "-from-file export.csv")
-	assert.Contains(s, out, "skips up to 2 records")
+	assert.Contains(s, out, "skips 1 record in 1 partition", "the marker does not count")
 	assert.EqualValues(s, 2, offset())
 	script("--execute", "--from-file", filepath.Join(l.dir, regexp.MustCompile(`old-offsets\S+`).FindString(out)))
 	assert.Zero(s, offset())

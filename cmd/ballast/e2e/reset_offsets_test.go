@@ -22,6 +22,7 @@ import (
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/given"
+	"ballast/test/slow"
 	"ballast/test/wait"
 	"ballast/workflow"
 	"ballast/workflow/offsets"
@@ -128,8 +129,8 @@ func (l *offsetsLab) report(flags string) (r groups.Report) {
 func TestGroupsSeparatesLagFromMissedRecords(t *testing.T) {
 	t.Parallel()
 	l := newOffsetsLab(t)
-	assert.Regexp(t, `missed app classic Empty 0 orders 140 0 late classic Empty 0 orders 60 35 `+
-		`queue share Empty 0 orders 6 0\s*$`, l.run(exitDone, "groups"))
+	assert.Regexp(t, `missed app classic Empty 0 orders 140 0 queue share Empty 0 orders up to 66 0 `+
+		`no offset in 1 partition late classic Empty 0 orders 60 35\s*$`, l.run(exitDone, "groups"))
 	assert.Contains(t, l.run(exitDone, "groups -group l*"), "orders-1 5 100 60 35")
 	assert.Contains(t, l.run(exitDone, "topics -topic orders -traffic none"), "late 0 60 35")
 	assert.Equal(t, groups.Partition{
@@ -208,10 +209,11 @@ func TestAResetByTimeCreatesAGroup(t *testing.T) {
 	assert.Regexp(t, `^Group "apps" does not exist, and will be created. Did you mean "app"`, out)
 	assert.Contains(t, unwrapped(out), "none -> 1 leaves up to 2 records to read")
 	assert.Contains(t, out, "kafka-streams-application-reset")
-	assert.NotContains(t, out, "To undo")
+	assert.Contains(t, out, "To undo the reset: ballast reset-offsets -group apps -delete")
+	assert.NotContains(t, out, "assign()", "a consumer that commits would have created the group")
 	assert.Contains(t, unwrapped(l.reset(exitDone, "apps", "-to 1900-01-01T00:00:00+02:00")),
 		"1 -> 0 reads up to 1 record again; the log begins later")
-	assert.Contains(t, unwrapped(l.reset(exitDone, "apps", "-to 2200-01-01T00:00:00Z")), "0 -> 3 skips up to 3 records")
+	assert.Contains(t, unwrapped(l.reset(exitDone, "apps", "-to 2200-01-01T00:00:00Z")), "0 -> 3 skips 3 records")
 }
 
 func TestAResetIsRefusedBeforeItsFirstWrite(t *testing.T) {
@@ -238,6 +240,15 @@ func TestAResetIsRefusedBeforeItsFirstWrite(t *testing.T) {
 		"new -to 50":                     "does not exist",
 		"a* -topic orders -to 50":        "does not exist",
 		"ballast-journal -to 50":         "the lock of ballast's journal",
+		"queue -delete":                  "kafka-share-groups",
+		"ballast-journal -delete":        "the lock of ballast's journal",
+		"ap -delete":                     `Did you mean "app"?`,
+		"a* -delete":                     "does not exist",
+		"app -delete -to 50":             "exactly one of",
+		"app -delete=false":              "exactly one of",
+		"app -delete -topic=":            "-topic",
+		"app -delete -topic orders:2":    "only the partitions 0 to 1",
+		"app -topic a/b -to 1":           "has characters other than",
 		"queue -to 50":                   "kafka-share-groups",
 	} {
 		args := append(strings.Fields("reset-offsets -auto-approve -group "+flags), "-bootstrap", l.bootstrap[0], l.dir)
@@ -324,6 +335,15 @@ func TestAResetChecksItsPlanAgainAndSavesTheOffsetsFirst(t *testing.T) {
 	for cause, meanwhile := range map[string]func(*offsetsLab){
 		"offset 0 is out of the range 5 to 100": func(l *offsetsLab) { l.trim(0, 5) },
 		"the offset has changed from 10 to 11":  func(l *offsetsLab) { l.reset(exitDone, "app", "-shift 1") },
+		"it was deleted and created again": func(l *offsetsLab) {
+			l.box.InjectFault(sandbox.Fault{Key: kmsg.Metadata.Int16(), Rewrite: func(r kmsg.Response) {
+				m := r.(*kmsg.MetadataResponse)
+				m.Topics = slices.Clone(m.Topics)
+				for i := range m.Topics {
+					m.Topics[i].TopicID[0]++
+				}
+			}})
+		},
 		"Cannot save the old offsets": func(l *offsetsLab) {
 			if os.Remove(l.dir) != nil {
 				l.Skip("the working directory cannot be removed here")
@@ -369,4 +389,33 @@ func TestAResetNamesTheOtherGroupsOfItsFile(t *testing.T) {
 	assert.Contains(t, l.reset(exitDone, "app", "-topic orders -from-file all.csv"), `lines for group "App"`)
 	assert.Equal(t, []int64{10, 60}, l.offsets("app"))
 	assert.Contains(t, l.reset(exitError, "app", "-topic orders:0 -from-file all.csv"), "the file has no offset for it")
+}
+
+func TestAResetHasOnlyTheCaveatsThatCanApply(t *testing.T) {
+	t.Parallel()
+	l := newOffsetsLab(t)
+	assert.Regexp(t, `No changes.\s*$`, l.reset(exitDone, "app", "-shift 0"))
+	out := l.reset(exitDone, "app", "-shift -1")
+	assert.NotContains(t, out, "metadata")
+	assert.NotContains(t, out, "last member left")
+
+	member, err := kgo.NewClient(kgo.SeedBrokers(l.bootstrap...), kgo.ConsumerGroup("app"), kgo.ConsumeTopics("orders"),
+		kgo.DisableAutoCommit())
+	require.NoError(t, err)
+	wait.Until(t, "the member reads", func() bool { return len(l.report("-group app").Groups[0].Partitions[0].Members) == 1 })
+	member.Close()
+	require.NoError(t, l.admin.CommitAllOffsets(t.Context(), "app",
+		kadm.Offsets{"orders": {0: {Topic: "orders", At: 20, Metadata: "stream time"}}}))
+	out = unwrapped(l.reset(exitDone, "app", "-shift -1"))
+	assert.Contains(t, out, "clears the metadata that a consumer has stored with 1 offset")
+	assert.Contains(t, out, "after the last member left")
+	assert.NotContains(t, out, "assign()")
+}
+
+func TestAResetBesideAMovingCoordinatorSaysToRetry(t *testing.T) {
+	slow.Test(t, "waits for the coordinator")
+	t.Parallel()
+	l := newOffsetsLab(t)
+	l.box.InjectFault(sandbox.Fault{Key: kmsg.OffsetFetch.Int16(), Code: kerr.NotCoordinator.Code})
+	assert.Contains(t, unwrapped(l.reset(exitError, "app", "-to latest")), "Retry in a minute")
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/render"
+	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/workflow"
@@ -19,20 +20,25 @@ import (
 func resetOffsetsCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "reset-offsets",
-		Usage:     "make a consumer group skip records, or read them again",
-		UsageText: "ballast reset-offsets -group NAME -to|-back|-shift|-from-file … [flags] [DIR]",
-		Description: "Shows a plan, and asks for confirmation. Stop the group's consumers first. " +
-			"The old offsets are saved in a new file in the current directory, with which you can undo the reset.\n\n" +
+		Usage:     "make a consumer group skip or replay records, or delete it",
+		UsageText: "ballast reset-offsets -group NAME -to|-back|-shift|-from-file|-delete … [flags] [DIR]",
+		Description: "Shows a plan, and asks for confirmation. Stop the group's consumers first, " +
+			"unless you only delete the offsets of a topic that they have left. " +
+			"The old offsets are saved in a new file in the current directory, with which you can undo the change.\n\n" +
+			"To skip a bad record, add 1 to the offset in the consumer's error.\n\n" +
 			"Examples:\n" +
-			"  ballast reset-offsets -group app -topic orders:3 -shift 1\tskip one record\n" +
-			"  ballast reset-offsets -group app -back 2h -dry-run\tplan a replay of two hours",
+			"  ballast reset-offsets -group app -topic orders:3 -to 105\tskip the record at offset 104\n" +
+			"  ballast reset-offsets -group app -back 2h -dry-run\tplan a replay of two hours\n" +
+			"  ballast reset-offsets -group app -topic old -delete\tforget a topic that the group has left\n" +
+			"  ballast reset-offsets -group app -delete\tdelete the group",
 		Flags: clusterFlags(
-			groupFlag("reset the group `NAME`"),
-			listFlag("topic", "reset only `NAME[:P,P…]`, a topic or some of its partitions (repeatable)"),
+			groupFlag("change the group `NAME`"),
+			listFlag("topic", "change only `NAME[:P,P…]`, a topic or some of its partitions (repeatable)"),
 			stringFlag("to", "move to `POSITION`: earliest, latest, an offset, or a time such as 2027-01-05T10:00:00Z"),
 			durationFlag("back", "move to the first record of the last `TIME`, such as 2h"),
-			stringFlag("shift", "skip `N` records, or go back if N is negative"),
+			stringFlag("shift", "move `N` offsets forward, or back if N is negative"),
 			stringFlag("from-file", "use the offsets in `FILE`, as kafka-consumer-groups --export prints them"),
+			boolFlag("delete", "delete the group, or with -topic only those offsets"),
 			boolFlag("dry-run", "only print the plan"),
 			boolFlag("auto-approve", "write to the cluster without asking for confirmation"),
 		),
@@ -51,12 +57,12 @@ func runResetOffsets(c *cli.Context) error {
 	}
 	defer reset.Close()
 	err = render.ResetPlan(c.App.Writer, reset.Plan, textOptions(c))
-	if err != nil || c.Bool("dry-run") || len(reset.Plan.Changed()) == 0 {
+	if err != nil || c.Bool("dry-run") || !reset.Plan.HasWrites() {
 		return err
 	}
 	if !c.Bool("auto-approve") {
 		fmt.Fprintln(c.App.ErrWriter)
-		if err := confirm(c, "Reset these offsets on "+reset.Cluster()+"?"); err != nil {
+		if err := confirm(c, resetQuestion(request)+" on "+reset.Cluster()+"?"); err != nil {
 			return err
 		}
 	}
@@ -70,6 +76,16 @@ func runResetOffsets(c *cli.Context) error {
 		return exit(exitPartWay) // Exit code 1 would promise that nothing was written.
 	}
 	return nil
+}
+
+func resetQuestion(r offsets.Request) string {
+	switch {
+	case r.DeletesGroup():
+		return "Delete this group"
+	case r.Deletes():
+		return "Delete these offsets"
+	}
+	return "Reset these offsets"
 }
 
 func resetRequestOf(c *cli.Context) (r offsets.Request, err error) {
@@ -96,7 +112,9 @@ func resetRequestOf(c *cli.Context) (r offsets.Request, err error) {
 func parseSelection(text string) (offsets.Selection, error) {
 	topic, list, hasList := strings.Cut(text, ":")
 	selection := offsets.Selection{Topic: topic}
-	if !hasList {
+	if err := config.CheckTopicName(topic); err != nil {
+		return selection, fail("Invalid -topic "+phrase.Quote(text), "%s", phrase.Sentence(err))
+	} else if !hasList {
 		return selection, nil
 	}
 	for item := range strings.SplitSeq(list, ",") {
@@ -111,11 +129,16 @@ func parseSelection(text string) (offsets.Selection, error) {
 
 func resetTargetOf(c *cli.Context, group string) (offsets.Target, error) {
 	flags := lists.Filter([]string{"to", "back", "shift", "from-file"}, c.IsSet)
+	if c.Bool("delete") {
+		flags = append(flags, "delete")
+	}
 	if len(flags) != 1 {
 		return nil, fail("`ballast reset-offsets` needs one new position",
-			"Use exactly one of -to, -back, -shift and -from-file.")
+			"Use exactly one of -to, -back, -shift, -from-file and -delete.")
 	}
 	switch text := c.String(flags[0]); flags[0] {
+	case "delete":
+		return offsets.Delete{}, nil
 	case "back":
 		return offsets.Time{Time: time.Now().Add(-c.Duration("back"))}, nil
 	case "shift":
