@@ -14,23 +14,44 @@ type Report struct {
 	Version   int    `json:"version"`
 	Tool      string `json:"tool"`
 	ClusterID string `json:"cluster_id"`
-	// Groups has the group with the most lag first.
+	// Groups has the group with the most unread records first.
 	Groups []Group        `json:"groups"`
 	Unread []state.Unread `json:"unread"`
 }
 
-// Group is one group. Lag and Missed are the sums of its partitions.
+// Group is one group. Its Progress is the sum of its partitions.
 type Group struct {
 	Name    string          `json:"name"`
 	Kind    state.GroupType `json:"kind,omitempty"`
 	State   string          `json:"state,omitempty"`
 	Members *int            `json:"members,omitempty"`
 	Topics  []string        `json:"topics"`
-	Lag     *int64          `json:"lag,omitempty"`
-	Missed  *int64          `json:"missed,omitempty"`
+	// Unsubscribed names the topics in which the group has offsets, but to which none of its running members subscribes.
+	Unsubscribed []string `json:"unsubscribed_topics,omitempty"`
+	Progress
 	// Partial means that the sums can be too low, because something could not be read.
 	Partial    bool        `json:"partial,omitempty"`
 	Partitions []Partition `json:"partitions"`
+}
+
+// Progress is a state.Standing whose Lag and Missed are nil without an offset and an end.
+type Progress struct {
+	Lag           *int64 `json:"lag,omitempty"`
+	Missed        *int64 `json:"missed,omitempty"`
+	WithoutOffset int64  `json:"lag_without_offset,omitempty"`
+	BeyondEnd     bool   `json:"beyond_end,omitempty"`
+}
+
+// Unread returns how many records are known to be left to read, or may be.
+func (p Progress) Unread() int64 { return *cmp.Or(p.Lag, new(int64)) + p.WithoutOffset }
+
+func (p *Progress) add(s state.Standing, hasOffset bool) {
+	p.WithoutOffset, p.BeyondEnd = p.WithoutOffset+s.WithoutOffset, p.BeyondEnd || s.BeyondEnd
+	if hasOffset {
+		p.Lag, p.Missed = cmp.Or(p.Lag, new(int64)), cmp.Or(p.Missed, new(int64))
+		*p.Lag += s.Lag
+		*p.Missed += s.Missed
+	}
 }
 
 // Partition is a group's progress in one partition. Offset is nil if the group has never committed one.
@@ -38,8 +59,7 @@ type Partition struct {
 	state.TopicPartition
 	Offset *int64 `json:"offset,omitempty"`
 	End    *int64 `json:"end,omitempty"`
-	Lag    *int64 `json:"lag,omitempty"`
-	Missed *int64 `json:"missed,omitempty"`
+	Progress
 	// OpenTransaction is the offset at which read_committed consumers wait, or nil.
 	OpenTransaction *int64 `json:"open_transaction,omitempty"`
 	// Members has at most one entry, except in a share group.
@@ -70,7 +90,7 @@ func Make(tool string, r *state.GroupsReading) *Report {
 		}
 	}
 	slices.SortFunc(report.Groups, func(a, b Group) int {
-		return cmp.Or(cmp.Compare(*cmp.Or(b.Lag, new(int64)), *cmp.Or(a.Lag, new(int64))), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(b.Unread(), a.Unread()), cmp.Compare(a.Name, b.Name))
 	})
 	return report
 }
@@ -93,37 +113,31 @@ func describe(s *state.Snapshot, g *state.GroupReading) Group {
 			continue
 		}
 		out.Topics = append(out.Topics, name)
+		if g.IsUnsubscribed(name) {
+			out.Unsubscribed = append(out.Unsubscribed, name)
+		}
 		for i := range t.Partitions {
-			row := progressIn(t, &t.Partitions[i], g)
-			row.Members = readers[row.TopicPartition]
-			out.add(row)
+			out.addPartition(t, &t.Partitions[i], g, readers)
 		}
 	}
 	return out
 }
 
-func progressIn(t *state.Topic, p *state.Partition, g *state.GroupReading) Partition {
-	row := Partition{Topic: t.Name, Partition: p.ID}
-	if offset, hasOffset := g.Committed[row.TopicPartition]; hasOffset {
+func (g *Group) addPartition(
+	t *state.Topic, p *state.Partition, reading *state.GroupReading, readers map[state.TopicPartition][]Member,
+) {
+	tp := state.TopicPartition{Topic: t.Name, Partition: p.ID}
+	row, offset := Partition{TopicPartition: tp, Members: readers[tp]}, reading.OffsetOf(tp)
+	if offset != state.NoOffset {
 		row.Offset = &offset
 	}
 	if p.Offsets != nil {
 		row.End, row.OpenTransaction = &p.Offsets.Latest, p.Offsets.OpenTransaction
 	}
-	if row.Offset != nil && row.End != nil {
-		lag, missed := t.Backlog(p, g.Name, *row.Offset)
-		row.Lag, row.Missed = &lag, &missed
+	if row.End != nil && len(reading.Committed) > 0 {
+		standing := t.Standing(p, g.Name, offset)
+		row.add(standing, row.Offset != nil)
+		g.add(standing, row.Offset != nil)
 	}
-	return row
-}
-
-func (g *Group) add(row Partition) {
-	g.Partitions = append(g.Partitions, row)
-	g.Partial = g.Partial || row.End == nil
-	if row.Lag == nil {
-		return
-	}
-	g.Lag, g.Missed = cmp.Or(g.Lag, new(int64)), cmp.Or(g.Missed, new(int64))
-	*g.Lag += *row.Lag
-	*g.Missed += *row.Missed
+	g.Partitions, g.Partial = append(g.Partitions, row), g.Partial || row.End == nil
 }

@@ -116,22 +116,14 @@ func writeTopicClients(t *layout.Writer, topic topics.Topic) {
 func groupTable(groups []findings.Group, d *topics.Details) layout.Table {
 	rows := layout.NewTable(layout.Left("group").Overflowing(0), layout.Right("members"), layout.Right("records behind"))
 	for _, g := range groups {
-		name, members, lag := quoteIfNeeded(g.Name), humanize.Comma(int64(g.Members)), humanize.Comma(g.Lag)
+		name, members := quoteIfNeeded(g.Name), humanize.Comma(int64(g.Members))
 		if g.Share {
 			name += " (share group)"
 		}
 		if g.Members == 0 && d.PartialGroups {
 			members = "unknown"
 		}
-		switch {
-		case g.Lag == 0 && d.PartialLags, g.NoOffsets && d.PartialGroups:
-			lag = "unknown"
-		case g.NoOffsets:
-			lag = "no offsets"
-		case d.PartialLags:
-			lag = "at least " + lag
-		}
-		rows.Add(name, members, lag)
+		rows.Add(name, members, recordsBehind(g, d))
 	}
 	if slices.ContainsFunc(groups, func(g findings.Group) bool { return g.Missed > 0 }) {
 		layout.AddColumn(&rows, groups, layout.Right("missed records"), func(g findings.Group) any {
@@ -141,7 +133,20 @@ func groupTable(groups []findings.Group, d *topics.Details) layout.Table {
 			return formatBacklog(&g.Missed, d.PartialLags)
 		})
 	}
+	layout.AddColumn(&rows, groups, layout.Left(""), func(g findings.Group) any { return noteIf(g.BeyondEnd, beyondEnd) })
 	return rows
+}
+
+func recordsBehind(g findings.Group, d *topics.Details) string {
+	switch {
+	case g.WithoutOffset > 0 && !d.PartialLags:
+		return "up to " + humanize.Comma(g.Unread())
+	case g.NoOffsets && (d.PartialGroups || d.PartialLags):
+		return "unknown"
+	case g.NoOffsets:
+		return "no offsets"
+	}
+	return formatBacklog(&g.Lag, d.PartialLags)
 }
 
 // writeTopicDetails writes the partitions and configs of one topic, and where it is declared.
