@@ -97,10 +97,10 @@ func (u unmovableTopics) recordIn(p *plans.Plan) {
 
 func (u unmovableTopics) names() []string { return slices.Sorted(maps.Keys(u)) }
 
-// explains reports whether an error of the configuration only repeats why a topic in u cannot move. That is the case
-// for a placement error with the same code as the topic's error in u, such as for a pin to a draining broker.
+// explains reports whether an error of the configuration only says why a topic in u cannot move, such as for a pin to a
+// draining broker, or a class that has too few other brokers.
 func (u unmovableTopics) explains(d diag.Diagnostic) bool {
 	name, _ := plans.Address(d.Address).Topic()
 	firstError, isUnmovable := u[name]
-	return isUnmovable && d.Class() == diag.Unplaceable && d.Code == firstError.Code
+	return isUnmovable && d.Class() == diag.Unplaceable && firstError.Class() == diag.Unplaceable
 }

@@ -9,7 +9,48 @@ import (
 )
 
 // This file shrinks ballast's journal if a drain leaves fewer brokers than it has replicas. Only drain = true does
-// that. A broker that is down or dead never costs the journal a replica.
+// that. A broker that is down or dead never costs the journal a replica, and neither does a drain that cannot empty its
+// broker.
+
+// attemptWithJournal is guardedAttempt, but plans again with the journal as it is if shrinking it would be futile.
+func attemptWithJournal(d *config.Desired, s *state.Snapshot, o Options) attempt {
+	a := guardedAttempt(d, s, o)
+	if o.keptJournal = whyShrinkIsFutile(a.topics); o.keptJournal.exists() {
+		return guardedAttempt(d, s, o)
+	}
+	return a
+}
+
+// whyShrinkIsFutile returns a cause if the journal shrinks to leave a broker on which other topics stay. The journal
+// fails a drain only if those topics do.
+func whyShrinkIsFutile(topics []*topicModel) (cause unmetCause) {
+	at := slices.IndexFunc(topics, func(t *topicModel) bool { return t.shrinks && len(t.after) > 0 })
+	if at < 0 {
+		return cause
+	}
+	const why = "the journal shrinks only if all other topics can leave"
+	left := state.Without(topics[at].live.Partitions[0].Target(), topics[at].after[0])
+	stays := func(replicas []state.BrokerID) bool { return state.Overlap(replicas, left) }
+	for _, t := range topics {
+		switch {
+		case t.isDeleted() || !slices.ContainsFunc(t.after, stays):
+		case t.isExemptFromDrains():
+			cause = because(plans.Exempt, why)
+		default:
+			return because(plans.Waiting, why)
+		}
+	}
+	return cause
+}
+
+// keepJournal undoes fitJournal's decision to shrink the journal, if there is a cause for that.
+func keepJournal(topics []*topicModel, cause unmetCause) {
+	for _, t := range topics {
+		if t.shrinks && cause.exists() {
+			t.role, t.want, t.shrinks, t.whyKept = roleLeavesDead, nil, false, cause
+		}
+	}
+}
 
 // fitJournal adapts the journal's topic to the brokers that stay. It reports whether the drains in the scope shrink the
 // topic. The topic then needs no place in the scope of its own.

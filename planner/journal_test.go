@@ -9,6 +9,7 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/planner"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/test/given"
 )
@@ -121,6 +122,33 @@ func TestOnlyADrainShrinksTheJournal(t *testing.T) {
 			assert.Empty(t, planner.Undeclared(d, p))
 			d.Brokers = nil
 			assert.Contains(t, planner.Undeclared(d, p), journalTopic, "without the drain")
+		})
+	}
+}
+
+func TestADrainThatCannotEmptyItsBrokerLeavesTheJournalAlone(t *testing.T) {
+	for name, c := range map[string]struct {
+		declared  []config.Topic
+		wantState plans.UnmetState
+	}{
+		"a topic needs all brokers": {[]config.Topic{declaredTopic("wide", 1, 3)}, plans.Waiting},
+		"a topic is excluded":       {nil, plans.Exempt},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := given.Cluster(3, 0, topic("alpha", given.On(3)), topic(journalTopic, given.On(1, 2, 3)),
+				topic("wide", given.On(1, 2, 3)))
+			d := journaled(desired(append([]config.Topic{declaredTopic("alpha", 1, 1)}, c.declared...)...))
+			d.Unmanaged.Exclude = []string{"wide"}
+			d.Brokers = []config.Broker{{ID: 3, Drain: true, Weight: 1}}
+			p := planOf(d, s)
+			assert.True(t, p.CanApply())
+			unchanged(t, p, journalTopic)
+			assert.NotContains(t, change(t, p, "alpha").Assignments[0].After, state.BrokerID(3))
+			assert.Contains(t, p.Unmet, plans.Unmet{
+				Key: plans.BrokerKey(3, plans.FieldDrain, ""), State: c.wantState,
+				Reason: "it still has replicas of ballast-journal-0, " +
+					"because the journal shrinks only if all other topics can leave",
+			})
 		})
 	}
 }
