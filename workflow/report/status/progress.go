@@ -142,3 +142,19 @@ func (rep *Report) accountForSlowestCopy() {
 		}
 	}
 }
+
+// updateCopy sets the size of a partition's running copy on a broker, if it has one there. The argument p can be nil.
+func updateCopy(p *state.Partition, id state.BrokerID, bytes int64, isBetweenLogDirs bool) {
+	if p == nil {
+		return
+	}
+	if future, isMoving := p.Future[id]; isBetweenLogDirs && isMoving {
+		future.Bytes = bytes
+		p.Future[id] = future
+	} else if !isBetweenLogDirs && slices.Contains(p.Adding, id) {
+		if p.Copied == nil {
+			p.Copied = map[state.BrokerID]int64{}
+		}
+		p.Copied[id] = bytes
+	}
+}

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -62,4 +63,24 @@ func TestNoTimeIsEstimatedWhileCopiesWaitForADownBroker(t *testing.T) {
 	p.addRate(&Progress{}, 10)
 	assert.NotNil(t, p.Rate)
 	assert.Nil(t, p.Left)
+}
+
+// growingCopy is a cluster whose broker 2 has 500 bytes of orders-0.
+type growingCopy struct{ Cluster }
+
+func (growingCopy) LogDirs(context.Context, []state.BrokerID) ([]state.BrokerLogDirs, []error, error) {
+	dirs := state.BrokerLogDirs{Broker: 2, Replicas: []state.ReplicaSize{{Topic: "orders", Bytes: 500}}}
+	return []state.BrokerLogDirs{dirs}, []error{nil}, nil
+}
+
+// A snapshot can take seconds, so its sizes are older than those from which each copy's rate is computed.
+func TestTheProgressUsesTheSameSizesAsTheCopies(t *testing.T) {
+	snap := twoBrokers()
+	copying := &snap.Topics[0].Partitions[0]
+	copying.Adding, copying.Copied = given.On(2), map[state.BrokerID]int64{2: 100}
+	_, err := (&Report{}).readSizes(t.Context(), growingCopy{}, snap)
+	require.NoError(t, err)
+	progress := &Progress{}
+	progress.addMove(plans.Assignment{After: given.On(1, 2), Bytes: new(int64(1000))}, &snap.Topics[0])
+	assert.Equal(t, int64(500), progress.BytesDone)
 }
