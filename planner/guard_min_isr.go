@@ -172,7 +172,7 @@ func prematureLowerMinISR(c *clusterModel, p *plans.Plan, _ *state.Snapshot) []p
 	var targets []string
 	for _, name := range overtaken {
 		targets = append(targets, plans.ConfigKey(name, state.MinISRConfig).Target())
-		if t := c.snapshot.Topic(name); t.ReplicationFactor() < c.fullConfig.DeclarationOf(name).ReplicationFactor {
+		if t := orEmpty(c.snapshot.Topic(name)); t.ReplicationFactor() < c.fullConfig.DeclarationOf(name).ReplicationFactor {
 			targets = append(targets, plans.TopicKey(name, plans.FieldReplicationFactor, "").Target())
 		}
 	}

@@ -106,7 +106,9 @@ func uncleanDefault(c *clusterModel, p *plans.Plan, _ *state.Snapshot) []plans.H
 	if edit == nil || !plans.MayTurnOnUncleanElections(edit.Before, edit.After) {
 		return nil
 	}
-	copying := copiesAgainstUncleanDefault(c)
+	copying := slices.DeleteFunc(copiesAgainstUncleanDefault(c), func(tp state.TopicPartition) bool {
+		return p.AcceptedRisks.Has(tp.Topic, plans.UncleanRisk) // A saved plan can be applied without its files.
+	})
 	if len(copying) == 0 {
 		return nil
 	}
@@ -129,13 +131,33 @@ func (p *pipeline) holdForConsent(risks findings.MoveRisks) {
 	h := plans.Hold{Changes: lists.Filter(p.plan.Unmet, awaitsConsent), IsAlone: true}
 	p.plan.Unmet = slices.DeleteFunc(p.plan.Unmet, awaitsConsent)
 	h.IsUrgent = slices.ContainsFunc(h.Changes, func(u plans.Unmet) bool { return u.Address.IsBroker() })
+	var staying []state.TopicPartition
 	for _, t := range p.topics {
+		staying = append(staying, t.waitingFor(forConsent).Partitions...)
 		for _, wait := range t.waiting {
 			h.IsUrgent = h.IsUrgent || wait.emptiesBroker
 		}
 	}
+	limitToPartitions(&h, staying)
 	h.Until, h.Why = risks.WhyHeld(p.cluster.fullConfig, p.cluster.snapshot, p.plan, h.Changes)
 	p.diags.hold(p.plan, h)
+}
+
+// limitToPartitions limits the keys of a hold for consent to the partitions that stay on their brokers. The others move
+// on purpose. A key about leaders is limited to none, because any broker but the risky one can still get the lead.
+func limitToPartitions(h *plans.Hold, staying []state.TopicPartition) {
+	ofTopic := lists.ByKey(staying, func(tp state.TopicPartition) plans.Address { return plans.TopicAddress(tp.Topic) })
+	h.Partitions = map[plans.Key][]state.TopicPartition{}
+	for _, u := range h.Changes {
+		switch _, isTopic := u.Address.Topic(); {
+		case u.Field == plans.FieldLeaders:
+			h.Partitions[u.Key] = nil
+		case isTopic:
+			h.Partitions[u.Key] = ofTopic[u.Address]
+		default:
+			h.Partitions[u.Key] = staying
+		}
+	}
 }
 
 // withoutConsent returns the risks that the files do not allow.
@@ -218,7 +240,7 @@ func risksOfHeldLead(c *clusterModel, t *topicModel, p *state.Partition) []plans
 		leader = c.broker(leaderWith(c.topology, p, after))
 	}
 	followsPin := t.isPinned(p.ID) && t.choosesBrokers(p.ID)
-	hasRule := t.planned() && (followsPin || (t.choosesLeaders() && !t.isPinned(p.ID)))
+	hasRule := t.planned() && (followsPin || (t.choosesLeaders(p.ID) && !t.isPinned(p.ID)))
 	for _, id := range after {
 		b := c.broker(id)
 		isDeclared := hasRule && id == declaredLeader(c.topology, t, int(p.ID))

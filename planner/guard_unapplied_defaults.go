@@ -121,10 +121,7 @@ func shrinksTooEarly(c *clusterModel, t *topicModel, defaults *plans.ValueChange
 
 // mustLeaveBroker reports whether the plan drains or replaces a broker or a log dir with a replica of the topic.
 func mustLeaveBroker(c *clusterModel, t *topicModel) bool {
-	return slices.ContainsFunc(t.live.Partitions, func(p state.Partition) bool {
-		mustLeave := func(id state.BrokerID) bool { return c.broker(id).drains || c.broker(id).evicts(&p) }
-		return slices.ContainsFunc(p.Replicas, mustLeave)
-	})
+	return slices.ContainsFunc(t.live.Partitions, func(p state.Partition) bool { return mustLeaveItsBrokers(c, &p) })
 }
 
 // whyDefaultsAreAwaited describes a topic that counts on the new defaults of some topic configs.

@@ -15,14 +15,15 @@ import (
 // guard looks at a finished plan, and returns a hold for each cause that makes some of its changes harmful now. The
 // argument after is the cluster once the plan is applied. It is nil with Options.OnlyEdits.
 //
-// A guard changes nothing itself: the planner plans again without the held keys, and asks all guards again. So a guard
-// must return only keys that the plan has. These can be keys of ACLs, plain values, topic configs and deletions.
+// A guard changes nothing itself: the planner plans again without the held keys, and asks all guards again. A guard can
+// hold any key of a declaration. The planner adds the keys that depend on it, and checkHolds refuses a plan that still
+// edits one. Guards also check saved plans: see HeldNow.
 type guard func(c *clusterModel, p *plans.Plan, after *state.Snapshot) []plans.Hold
 
 // guards has every guard. Each needs a case in cmd/ballast/e2e/hold_cases_test.go.
 var guards = []guard{
 	lastACLs, uncleanDefault, prematureDefaults, prematureLowerMinISR, unreadyDeadLetterTopics, retiredDeadLetterTopics,
-	prematureGrants, firstACLs, oldPasswords,
+	prematureGrants, firstACLs, oldPasswords, prematurePartitions,
 }
 
 // guardedAttempt plans until no guard holds back another key. All causes that one attempt shows share the next one.
@@ -36,6 +37,7 @@ func guardedAttempt(d *config.Desired, s *state.Snapshot, o Options) attempt {
 		a.plan.Unguarded = first.plan
 		reportWhatHeldChangesDo(a.plan, o.holds)
 	}
+	checkHolds(a.cluster, a.plan)
 	return a
 }
 
@@ -45,9 +47,9 @@ func (o *Options) hold(holds []plans.Hold) bool {
 	maps.Copy(held, o.held)
 	for _, h := range holds {
 		h.Changes = lists.Filter(h.Changes, func(u plans.Unmet) bool {
-			isNew := !held[u.Key]
-			held[u.Key] = true
-			return isNew
+			before := len(held)
+			maps.Copy(held, lists.Set(h.KeysOf(u.Key)))
+			return len(held) > before
 		})
 		if len(h.Changes) > 0 {
 			o.holds = append(o.holds, h)
@@ -58,13 +60,16 @@ func (o *Options) hold(holds []plans.Hold) bool {
 	return isNew
 }
 
-// askGuards returns the holds that the plan still needs.
-func (p *pipeline) askGuards() (holds []plans.Hold) {
+// askGuards returns the holds that a plan still needs.
+func askGuards(c *clusterModel, p *plans.Plan, after *state.Snapshot) (holds []plans.Hold) {
 	for _, g := range guards {
-		holds = append(holds, g(p.cluster, p.plan, p.after)...)
+		holds = append(holds, g(c, p, after)...)
 	}
 	if len(holds) > 0 {
-		plans.AddDependentACLs(holds, p.plan.Access)
+		plans.AddDependentACLs(holds, p.Access)
+	}
+	for i := range holds {
+		addDependentTopicKeys(&holds[i], p)
 	}
 	return holds
 }
@@ -90,10 +95,17 @@ func reportWhatHeldChangesDo(p *plans.Plan, holds []plans.Hold) {
 				d.LeftOut = d.Address
 			}
 			p.Diagnostics, p.Errored = append(p.Diagnostics, d), true
-		case p.Scope.IsMerge && needsNoEdit && d.Address != "":
+		case p.Scope.IsMerge && needsNoEdit && d.Address != "" && !repeatsWarningOfBroker(p, d):
 			p.Diagnostics = append(p.Diagnostics, d)
 		}
 	}
+}
+
+// repeatsWarningOfBroker reports whether a plan already has a warning about a broker, if only with other numbers.
+func repeatsWarningOfBroker(p *plans.Plan, d diag.Diagnostic) bool {
+	return plans.Address(d.Address).IsBroker() && slices.ContainsFunc(p.Diagnostics, func(shown diag.Diagnostic) bool {
+		return shown.Code == d.Code && shown.Address == d.Address
+	})
 }
 
 // hold records a hold in a plan, and adds its diagnostic.

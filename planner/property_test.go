@@ -125,7 +125,8 @@ func onlyOrdersMovedLists(before *state.Snapshot, c plans.Change) bool {
 func awaitsRestart(p *plans.Plan) bool {
 	return slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool {
 		isRefused := d.Severity == diag.SeverityError && strings.Contains(d.Detail, " down")
-		return isRefused || d.Code == plans.AwaitsBroker || d.Code == "rack_unknown"
+		holdsGrowth := d.Waits && strings.HasPrefix(d.Summary, "The new partitions")
+		return isRefused || holdsGrowth || d.Code == plans.AwaitsBroker || d.Code == "rack_unknown"
 	})
 }
 

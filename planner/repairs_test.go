@@ -188,5 +188,6 @@ func TestGrowthWhosePartitionZeroWaitsForSpaceSaysSo(t *testing.T) {
 	s.Brokers = append(s.Brokers, given.Cluster(6, 0).Brokers[5])
 	d.Topics = []config.Topic{declaredTopic("orders", 2, 4, state.MinISRConfig, "2")}
 	p := planOf(d, withFreeSpace(s, 0, 0, 500, 500, 10, 10))
-	mentions(t, diagnostic(t, p, "growth_factor"), "no disk has the space")
+	assert.Contains(t, fmt.Sprint(p.Unmet), "no disk has enough space")
+	assert.NotContains(t, editedKeys(p), "partitions")
 }

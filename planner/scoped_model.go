@@ -28,22 +28,22 @@ func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*c
 	heldKeys := lists.ByKey(slices.Collect(maps.Keys(scope.Held)), func(k plans.Key) plans.Address { return k.Address })
 	for _, t := range topics {
 		t.unmoved = scope.IsUnmoved(t.name)
+		held := heldKeys[plans.TopicAddress(t.name)]
 		if followsDrain := fitJournal(c, t); !followsDrain {
-			if skipsDeclaration(scope, t.name) || scope.Held[plans.TopicKey(t.name, plans.FieldExists, "")] {
+			if skipsDeclaration(scope, t.name) || slices.ContainsFunc(held, isWholeTopic) {
 				excludeFromScope(c, t)
 			}
 			limitToKeys(scope, t)
 		}
-		for _, key := range heldKeys[plans.TopicAddress(t.name)] {
-			if key.Field == plans.FieldConfig {
-				excludeKey(t, key)
-			}
-		}
+		excludeHeldKeys(c, t, held)
 		// This must come last. A declared config can ask for observers, but counts only if it is still in the scope.
 		_, t.hasObservers = parseConstraint(t)
 	}
 	return c, topics
 }
+
+// isWholeTopic reports whether a key of a topic stands for its whole block, its creation or its deletion.
+func isWholeTopic(key plans.Key) bool { return key.Field == "" || key.Field == plans.FieldExists }
 
 // skipsDeclaration reports whether the plan applies nothing of a topic's declaration.
 func skipsDeclaration(scope plans.Scope, topic string) bool {
@@ -84,7 +84,7 @@ func restrictBrokerOutsideScope(c *clusterModel, wholeBlock config.Broker) {
 // the balance block only if that block is in the scope.
 func withinScope(d *config.Desired, scope plans.Scope) *config.Desired {
 	within := *d
-	if !scope.Has(plans.BalanceAddress) {
+	if !scope.Has(plans.BalanceAddress) || scope.Held[plans.BalanceKey] {
 		within.Balance = nil
 	}
 	within.Brokers = slices.Clone(d.Brokers)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/placement"
@@ -27,10 +26,7 @@ func verify(c *clusterModel, topics []*topicModel, steps []plans.Step, r *diagno
 		}
 	}
 	for _, v := range violations[:min(len(violations), maxViolations)] {
-		r.fail("internal_proof", v.topic, diag.Source{},
-			"This plan fails its own safety check: "+v.problem,
-			"This is a bug in ballast, not in your configuration. The plan cannot be applied. "+
-				"Please report it with the configuration and the output of `ballast snapshot`.")
+		r.list = append(r.list, failedSafetyCheck(v.problem).About(v.topic))
 	}
 	return replayed
 }

@@ -3,9 +3,11 @@ package plans
 import (
 	"cmp"
 	"slices"
+	"strconv"
 
 	"ballast/config/diag"
 	"ballast/internal/lists"
+	"ballast/state"
 )
 
 // Hold is a valid change that a plan holds back, because it would do harm now. The rest of the plan goes on.
@@ -14,7 +16,10 @@ import (
 type Hold struct {
 	// Changes has the keys that wait, each with its reason.
 	Changes []Unmet `json:"changes,omitempty"`
-	Until   Until   `json:"until"`
+	// Partitions limits some keys of Changes to the partitions that must stay as they are. Other keys wait as a whole.
+	// Only the planner reads it. For users, the reasons name these partitions.
+	Partitions map[Key][]state.TopicPartition `json:"-"`
+	Until      Until                          `json:"until"`
 	// Needs has the broker defaults that must be set first. If a job is about to set them, only time is missing.
 	Needs []Key `json:"needs,omitempty"`
 	// Why names the cause. Its remedies are the way out.
@@ -25,6 +30,12 @@ type Hold struct {
 	// IsUrgent is true if a repair, a drain or a demotion waits.
 	IsUrgent bool `json:"urgent,omitempty"`
 }
+
+// These are the reasons of new partitions that wait with their topic's replication factor, and of their pins.
+const (
+	PartitionsWaitReason = "they wait until the topic has its declared replication factor"
+	PinsWaitReason       = "the pins of its new partitions wait with those partitions"
+)
 
 // Until says what ends the wait of a Hold.
 type Until string
@@ -40,8 +51,40 @@ const (
 )
 
 // Add adds a key to the hold. The reason is a sentence without a full stop.
+//
+// The key of a topic's factor, replicas or leaders can have a partition as its item, as in an Edit. Only that partition
+// then waits. Such keys share one entry in Changes, which has the first reason.
 func (h *Hold) Add(key Key, reason string) {
-	h.Changes = append(h.Changes, Unmet{Key: key, Reason: reason})
+	topic, isTopic := key.Address.Topic()
+	if !isTopic || !key.CanMove() {
+		h.Changes = append(h.Changes, Unmet{Key: key, Reason: reason})
+		return
+	}
+	whole := TopicKey(topic, key.Field, "")
+	isListed := h.Partitions[whole] != nil || slices.ContainsFunc(h.Changes, func(u Unmet) bool { return u.Key == whole })
+	if !isListed {
+		h.Changes = append(h.Changes, Unmet{Key: whole, Reason: reason})
+	}
+	if id, err := strconv.ParseInt(key.Item, 10, 32); err != nil {
+		delete(h.Partitions, whole)
+	} else if !isListed || h.Partitions[whole] != nil {
+		if h.Partitions == nil {
+			h.Partitions = map[Key][]state.TopicPartition{}
+		}
+		h.Partitions[whole] = append(h.Partitions[whole], state.TopicPartition{Topic: topic, Partition: int32(id)})
+	}
+}
+
+// KeysOf returns one of the hold's keys in the form that Scope.Keys has. If it waits only for some partitions of its
+// topic, the result has a key for each.
+func (h Hold) KeysOf(key Key) []Key {
+	partitions, isLimited := h.Partitions[key]
+	if _, isTopic := key.Address.Topic(); !isLimited || !isTopic {
+		return []Key{key}
+	}
+	return lists.Map(partitions, func(tp state.TopicPartition) Key {
+		return TopicKey(tp.Topic, key.Field, strconv.Itoa(int(tp.Partition)))
+	})
 }
 
 // IsError reports whether the hold is an error in a plan that a person makes. Otherwise it is only a warning there.
@@ -59,13 +102,13 @@ func (h Hold) IsError() bool { return h.Why.Class() != 0 && h.Until != UntilLate
 //
 // The severity decides exit codes. Views call a hold "Waiting", unless it fails a review.
 func (p *Plan) Hold(h Hold) diag.Diagnostic {
-	state := Blocked
+	usual := Blocked
 	if h.Until == UntilLater {
-		state = Waiting
+		usual = Waiting
 	}
 	h.Changes = slices.Clone(h.Changes)
 	for i := range h.Changes {
-		h.Changes[i].State, h.Changes[i].Code = cmp.Or(h.Changes[i].State, state), h.Why.Code
+		h.Changes[i].State, h.Changes[i].Code = cmp.Or(h.Changes[i].State, usual), h.Why.Code
 	}
 	h.Why.Severity = diag.SeverityWarning
 	if h.IsError() && !p.Scope.IsMerge {

@@ -135,6 +135,33 @@ func withholdIfOldValueUnknown(changes []*change, live *state.Snapshot) {
 	}
 }
 
+// deferPartitions makes the new partitions of a topic wait, together with their pins, while no plan has the change of
+// its replication factor. If a plan has that change, the planner decides. It reports whether it has deferred any.
+func deferPartitions(changes []*change, head *declarations, live *state.Snapshot) (deferred bool) {
+	fields := map[plans.Key]*change{}
+	for _, c := range changes {
+		fields[c.Key] = c
+	}
+	has := func(topic string, field plans.Field, v verdict) bool {
+		c := fields[plans.TopicKey(topic, field, "")]
+		return c != nil && c.verdict == v
+	}
+	for _, c := range changes {
+		name := topicOf(c.Key)
+		block, t := head.Topic(name), live.Topic(name)
+		if c.Field != plans.FieldPartitions || c.verdict != writes || block == nil || t == nil ||
+			block.Partitions <= len(t.Partitions) || !has(name, plans.FieldReplicationFactor, waits) {
+			continue
+		}
+		c.wait(plans.PartitionsWaitReason)
+		if has(name, plans.FieldReplicas, writes) && len(block.Replicas.PinnedFrom(len(t.Partitions))) > 0 {
+			fields[plans.TopicKey(name, plans.FieldReplicas, "")].wait(plans.PinsWaitReason)
+		}
+		deferred = true
+	}
+	return deferred
+}
+
 // deferACLs makes the change of an ACL wait if it needs another change that is waiting. See
 // plans.ACLChange.Needs. It reports whether it has deferred any change.
 func deferACLs(changes []*change) (deferred bool) {

@@ -59,6 +59,17 @@ var holdCases = []holdCase{
 		changes:    []string{ordersReplicas, `topic "orders" "min.insync.replicas"`}, ends: "*",
 	},
 	{
+		guard: "holdPartitions", until: plans.UntilLater, setup: steps(stopping(4)),
+		change:     inOrders("replication_factor = 4\npartitions = 8\nreplicas { pin = { 7 = [4, 3, 2, 1] } }"),
+		afterwards: steps(starting(4), passing(time.Minute)),
+		changes:    []string{ordersReplicas, `topic "orders" partitions`}, ends: "*",
+	},
+	{
+		guard: "holdForConsent", until: plans.UntilEdit, cluster: edits(uncleanInFiles), dependents: 1,
+		change: inOrders("replication_factor = 4\npartitions = 8"), purpose: "To end the risk",
+		changes: []string{ordersReplicas, `topic "orders" partitions`, uncleanDefault}, ends: "*",
+	},
+	{
 		guard: "reportAndRestoreScope", until: plans.UntilOperator,
 		cluster: edits(withTopic("lost", given.On(1, 5)), withSizes("lost", 1e6), withSizes("orders", 1e9),
 			withDisks(1e10, 1e10, 1e10, 1e9)),

@@ -30,6 +30,8 @@ type holdCase struct {
 	// guard is the function of package planner that makes the plans.Hold.
 	guard string
 	until plans.Until
+	// dependents counts the further holds, whose changes wait for those of the guard.
+	dependents int
 	// isUrgent is true for a drain or a repair, whose review must pass.
 	isUrgent bool
 	// onlyRunSeesIt is true if no plan or review can know of the hold.
@@ -88,8 +90,8 @@ const (
 	unrelatedChange = `topic "fresh" { partitions = 1 }`
 )
 
-// TestEveryWayOutEndsItsWait follows the printed way out of each hold literally. The wait must end, no other value may
-// change, and no other warning may go.
+// TestEveryWayOutEndsItsWait follows the printed way out of each hold literally. The held values must stay until then.
+// Afterwards the wait must end, no other value may change, and no other warning may go.
 func TestEveryWayOutEndsItsWait(t *testing.T) {
 	t.Parallel()
 	for _, c := range holdCases {
@@ -127,8 +129,9 @@ func (c holdCase) playByHand(r *remote, isJournalDown bool) {
 		printed = r.run("plan " + targets)
 		restoreJournal()
 	} else {
-		c.expectHold(r, "plan -json "+targets)
+		held := c.expectHold(r, "plan -json "+targets)
 		printed = r.exitsWith(exitPartWay, applyAll+" "+targets)
+		expectUnchanged(r, held, values)
 		require.NotNil(r, r.Snapshot().Topic("fresh"), "the rest of the plan goes on")
 	}
 	c.follow(r, printed)
@@ -147,15 +150,19 @@ func (c holdCase) playInCI(r *remote) {
 	r.declareIn("", unrelatedChange)
 	committing(r)
 
-	c.expectHold(r, "plan -json -base HEAD^")
+	held := c.expectHold(r, "plan -json -base HEAD^")
 	want := exitDone
 	if c.until == plans.UntilEdit && !c.isUrgent {
 		want = exitError
 	}
 	review := r.exitsWith(want, "plan -base HEAD^")
+	assert.NotContains(r, review.String(), "growth_factor")
 	job := r.exitsWith(exitPartWay, "apply -changed")
 	require.NotNil(r, r.Snapshot().Topic("fresh"), "the rest of the merge goes on")
+	r.run("apply -changed")
+	expectUnchanged(r, held, values)
 	drift := r.run("drift")
+	assert.NotContains(r, drift.out, "-target topic.orders:partitions", "they would get too few replicas")
 	if hasOtherDrift := c.targets != ""; !hasOtherDrift {
 		assert.NotContains(r, drift.out, "import -update", "an import would revert the merge")
 	}
@@ -184,22 +191,56 @@ func (c holdCase) flagsIn(r *remote) string {
 	return strings.ReplaceAll(c.flags, " ", " "+r.dir+string(filepath.Separator))
 }
 
-// expectHold checks that a plan has the hold and its way out as data.
-func (c holdCase) expectHold(r *remote, line string) {
+// expectHold checks that a plan has the hold and its way out as data. It returns the held keys.
+func (c holdCase) expectHold(r *remote, line string) (held []plans.Key) {
 	if c.onlyRunSeesIt {
-		return
+		return []plans.Key{plans.ValueKey(state.LoginOf("User:app"), "SCRAM-SHA-512")}
 	}
 	var p struct {
 		Holds []plans.Hold `json:"held_changes"`
 	}
 	o := r.run(line)
 	require.NoError(r, json.Unmarshal([]byte(o.out), &p), "%s", o)
-	require.Len(r, p.Holds, 1, "%s", o.errOut)
+	require.Len(r, p.Holds, 1+c.dependents, "%s", o.errOut)
 	_, err := plans.Decode(strings.NewReader(r.savedPlan(line)), "the plan")
 	require.NoError(r, err, "a saved plan with a hold opens")
-	assert.Equal(r, c.until, p.Holds[0].Until)
+	own := p.Holds[c.dependents]
+	assert.Equal(r, c.until, own.Until)
 	if c.purpose != "" {
-		assert.Contains(r, lists.Map(p.Holds[0].Why.Remedies, func(r diag.Remedy) string { return r.Purpose }), c.purpose)
+		assert.Contains(r, lists.Map(own.Why.Remedies, func(r diag.Remedy) string { return r.Purpose }), c.purpose)
+	}
+	for _, h := range p.Holds {
+		assert.NotZero(r, diag.Lookup(h.Why.Code).Name, "config/diag/codes.go must list %q", h.Why.Code)
+		for _, u := range h.Changes {
+			if u.Reason != plans.PinsWaitReason { // Only the new partitions wait, and they have their own key.
+				held = append(held, u.Key)
+			}
+		}
+	}
+	return held
+}
+
+// expectUnchanged checks that the cluster has the same values for some held keys as before. See remote.values.
+func expectUnchanged(r *remote, held []plans.Key, before map[string]string) {
+	now := r.values()
+	for _, key := range held {
+		topic, _ := key.Address.Topic()
+		name := fmt.Sprintf("topic %q replicas", topic)
+		if id, isBroker := key.Address.Broker(); isBroker {
+			assert.NotZero(r, r.Snapshot().Loads()[id].Replicas, "broker %d keeps replicas", id)
+			continue
+		} else if entity, isEntity := key.Address.Entity(); isEntity {
+			name = fmt.Sprintf("%s %q", strings.TrimSpace(entity.Block+" "+entity.Name), key.Item)
+		} else if grantee, isPrincipal := key.Address.Grantee(); isPrincipal {
+			name = "ACLs of " + grantee.Principal
+			assert.Equal(r, strings.Contains(before[name], key.Item), strings.Contains(now[name], key.Item), key.Describe())
+			continue
+		} else if key.Field == plans.FieldConfig {
+			name = fmt.Sprintf("topic %q %q", topic, key.Item)
+		} else if key.Field == plans.FieldPartitions || key.Field == plans.FieldExists {
+			name = fmt.Sprintf("topic %q partitions", topic)
+		}
+		assert.Equal(r, before[name], now[name], "%s waits", key.Describe())
 	}
 }
 
@@ -288,7 +329,7 @@ func TestEveryKindOfHoldHasACase(t *testing.T) {
 			if declared, isFunction := node.(*ast.FuncDecl); isFunction {
 				function = declared.Name.Name
 			}
-			if literal, isLiteral := node.(*ast.CompositeLit); isLiteral && selected(literal.Type) == "Hold" {
+			if literal, isLiteral := node.(*ast.CompositeLit); isLiteral && makesHold(literal) {
 				guards = append(guards, function)
 			}
 			return true
@@ -296,6 +337,15 @@ func TestEveryKindOfHoldHasACase(t *testing.T) {
 	}
 	tested := lists.Map(holdCases, func(c holdCase) string { return c.guard })
 	assert.Equal(t, lists.SortedUnique(guards), lists.SortedUnique(tested))
+}
+
+// makesHold reports whether a literal is plans.Hold{…} or []plans.Hold{{…}}.
+func makesHold(literal *ast.CompositeLit) bool {
+	if list, isList := literal.Type.(*ast.ArrayType); isList && len(literal.Elts) > 0 {
+		_, hasLiteral := literal.Elts[0].(*ast.CompositeLit)
+		return hasLiteral && selected(list.Elt) == "Hold"
+	}
+	return selected(literal.Type) == "Hold"
 }
 
 func TestAClientKeepsItsOldAccessWhileItsNewGroupWaits(t *testing.T) {
@@ -356,5 +406,24 @@ func TestAHoldReadsAsWaitingUnlessItFailsAReview(t *testing.T) {
 		assert.NotContains(r, job, "Error")
 		assert.Equal(r, 1, strings.Count(read(report), "would lock out"))
 		assert.Contains(r, read(report), "**Waiting:** The first ACL")
+	})
+}
+
+func TestNewPartitionsWaitForAFactorThatTheJobRefuses(t *testing.T) {
+	t.Parallel()
+	onRemote(t, scene{}, func(r *remote) {
+		r.perform(steps(committing, running(exitDone, "apply -changed -since HEAD")))
+		before := len(r.Snapshot().Topic("orders").Partitions)
+		r.declareIn("", inOrders("replication_factor = 5\npartitions = 8"))
+		committing(r)
+		r.expect(exitPartWay, "apply -changed", "too few eligible brokers", plans.PartitionsWaitReason)
+		r.exitsWith(exitPartWay, "apply -changed")
+		assert.Len(r, r.Snapshot().Topic("orders").Partitions, before)
+
+		r.declareIn("", inOrders("replication_factor = 4"))
+		committing(r)
+		r.succeed("apply -changed")
+		assert.Len(r, r.Snapshot().Topic("orders").Partitions, 8)
+		r.succeed("drift")
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"ballast/internal/lists"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/test/realkafka"
 	"ballast/test/wait"
@@ -28,6 +29,7 @@ func TestChangesThatMustWaitOnRealKafka(t *testing.T) {
 	s.aResetMeetsAShorterDefault(b)
 	s.aWaitingDefaultNamesItsVictim(b)
 	s.aUsedConsentLosesNoRecord(b)
+	s.newPartitionsWaitForARestart(b)
 	s.leadersLeaveAStoppedRack(b)
 }
 
@@ -131,6 +133,36 @@ func (s *story) aUsedConsentLosesNoRecord(b *branch) {
 
 	require.NoError(s, b.confirm(target))
 	wait.Until(s, "the records are deleted", func() bool { return s.bytesOnDisk("audit", 1) == 0 })
+}
+
+func (s *story) newPartitionsWaitForARestart(b *branch) {
+	invoices := func(partitions, factor int) string {
+		return topicWith("invoices", fmt.Sprint("partitions = ", partitions), fmt.Sprint("replication_factor = ", factor),
+			"min_insync_replicas = 1", "keyed = false")
+	}
+	b.merge(exitDone, "", invoices(3, 2))
+	stopProducer := produce(s.T, s.kafka.Bootstrap(), "invoices")
+	wait.Until(s, "the producer writes", func() bool { return s.bytesOnDisk("invoices", 3) > 0 })
+	require.NoError(s, s.kafka.Stop(3))
+	b.ballast(exitDone, "broker 3 is down", "drift")
+
+	b.reviewLive(exitDone, invoices(6, 3), `Waiting: The new partitions of topic "invoices"`)
+	b.job(exitPartWay, plans.PartitionsWaitReason)
+	s.awaitMetadata("no partition is added", func(now *state.Snapshot) bool {
+		return len(now.Topic("invoices").Partitions) == 3
+	})
+
+	require.NoError(s, s.kafka.Restart(3))
+	s.awaitInSync()
+	b.job(exitDone, "3 partitions added")
+	b.ballast(exitDone, "No drift", "drift")
+	s.awaitMetadata("each partition has 3 replicas", func(now *state.Snapshot) bool {
+		return lists.All(now.Topic("invoices").Partitions, func(p state.Partition) bool { return len(p.Replicas) == 3 })
+	})
+	written, slowest, err := stopProducer()
+	require.NoError(s, err)
+	readsBack(s.T, s.kafka.Bootstrap(), "invoices", written)
+	s.Logf("%d records are written and read back, the slowest write in %v", written, slowest)
 }
 
 func (s *story) leadersLeaveAStoppedRack(b *branch) {
