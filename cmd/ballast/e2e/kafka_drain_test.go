@@ -100,7 +100,7 @@ func TestARackIsDrainedAndReturnsOnRealKafka(t *testing.T) {
 	payments := topicWith("payments", "partitions = 6", "replication_factor = 3", "min_insync_replicas = 2",
 		`leaders { racks = ["r3", "r2"] }`)
 	merge := func(brokers string, leaders ...state.BrokerID) {
-		b.reviewLive(exitDone, payments+brokers, "!can copy more", "!drift can fail")
+		b.reviewLive(exitDone, payments+brokers, "!can copy more", "!drift fails")
 		s.Log(b.job(exitDone, ""))
 		b.ballast(exitDone, "", "drift")
 		isPreferred := func(p state.Partition) bool { return slices.Contains(leaders, p.Leader) }

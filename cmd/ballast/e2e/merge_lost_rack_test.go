@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply/journal"
 	"ballast/state"
@@ -92,6 +93,25 @@ func TestARepairWithoutItsRackIsSpreadLater(t *testing.T) {
 	b.ballast(exitDone, "pending", "drift")
 	b.editCursor(func(c *journal.Cursor) { c.Open[0].Opened = c.Open[0].Opened.Add(-24 * time.Hour) })
 	assert.Contains(t, unwrapped(b.ballast(exitChanges, "", "drift")), "Start it, or declare it with dead = true")
+	b.startBroker(6)
+	b.checkNextJobSpreadsA()
+}
+
+// Before Kafka 4.0, a cluster does not report the racks of its stopped brokers.
+func TestARepairIsSpreadLaterIfTheStoppedRackIsUnknown(t *testing.T) {
+	slow.Test(t, "runs many jobs")
+	b := newBranchInRacks(t, "x x y y z z", topicA, given.Topic("a", given.On(1, 3, 5), given.On(2, 4, 6)))
+	b.stopBrokers(5, 6)
+	b.box.InjectFault(sandbox.Fault{Key: kmsg.DescribeCluster.Int16(), Rewrite: func(r kmsg.Response) {
+		brokers := r.(*kmsg.DescribeClusterResponse).Brokers
+		for i := range brokers {
+			if brokers[i].IsFenced {
+				brokers[i].Rack = nil
+			}
+		}
+	}})
+	b.merge(exitDone, "Pending", topicA+dead5)
+	b.job(exitDone, "broker 6 is down")
 	b.startBroker(6)
 	b.checkNextJobSpreadsA()
 }
