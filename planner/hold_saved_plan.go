@@ -60,8 +60,12 @@ func filesForGuards(d *config.Desired, p *plans.Plan) *config.Desired {
 	files := *d
 	files.Cluster.Hosted = d.Cluster.Hosted || len(p.Brokers) == 0 // Only a hosted plan has no table of brokers.
 	files.IgnoredWarnings = config.IgnoredWarnings{}
-	for _, code := range p.IgnoredWarnings { // A plan without IgnoredHolds does not say for which topics.
-		files.IgnoredWarnings[code] = nil
+	// An earlier plan lacks IgnoredHolds, and has only the codes. Such a code counts if the plan shows no such warning,
+	// because it was then turned off for all that the plan changes.
+	for _, code := range p.IgnoredWarnings {
+		if !slices.ContainsFunc(p.Diagnostics, func(w diag.Diagnostic) bool { return w.Code == code && !w.Waits }) {
+			files.IgnoredWarnings[code] = nil
+		}
 	}
 	maps.Copy(files.IgnoredWarnings, p.IgnoredHolds)
 	maps.Copy(files.IgnoredWarnings, d.IgnoredWarnings)

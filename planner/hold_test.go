@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/planner"
 	"ballast/planner/plans"
@@ -252,4 +253,20 @@ func TestNewPartitionsWaitForTheBrokerThatTheirNewFactorNeeds(t *testing.T) {
 	noErrors(t, p)
 	assert.Equal(t, []string{"replication_factor", "replicas/0"}, editedKeys(p))
 	assert.Contains(t, diagnostic(t, p, "may_stay_pending").Detail, "wait for broker 3")
+}
+
+func TestAnEarlierSavedPlanAcceptsALockoutOnlyIfItAcceptedAll(t *testing.T) {
+	s := given.WithACLs(given.Cluster(1, 0, topic("a", given.On(1)), topic("b", given.On(1))))
+	s.Access.Openness = state.OpennessSet
+	s.Topic("b").Partitions[0].WriteRate = state.KnownRate(1000)
+	grant := state.ACL{Principal: "User:audit", Host: "*", Operation: state.OpRead}
+	grant.Resource = state.Resource{Kind: state.OnTopic, Name: "b"}
+	p := &plans.Plan{
+		Access:          []plans.AccessChange{{Grants: []state.ACL{grant}}},
+		IgnoredWarnings: []diag.Code{plans.FirstACL},
+	}
+	assert.Empty(t, planner.HeldNow(&config.Desired{}, p, s))
+
+	p.Diagnostics = []diag.Diagnostic{{Code: plans.FirstACL, Summary: `This plan adds the first ACL to topic "b"`}}
+	assert.NotEmpty(t, planner.HeldNow(&config.Desired{}, p, s))
 }
