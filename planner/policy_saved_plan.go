@@ -92,7 +92,8 @@ func FailuresAsDeclared(d *config.Desired, s *state.Snapshot, checks []PolicyChe
 			continue
 		}
 		if policy := d.Policy(check.Policy); policy != nil && policy.Applies(t.name) {
-			failures[check] = policy.Evaluate(c.policyBudgets, unchangedInput(c, t))
+			evaluate := func(in factorInput) []diag.Diagnostic { return policy.Evaluate(c.policyBudgets, in.PolicyInput) }
+			failures[check] = worstOf(inputsByFactor(c, unchangedInput(c, t), t.live, t.live), evaluate)
 		}
 	}
 	return failures

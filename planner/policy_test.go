@@ -82,6 +82,37 @@ policy "small" {
 	noErrors(t, p)
 }
 
+func TestAPolicyHoldsForEachNumberOfReplicas(t *testing.T) {
+	const policy = `
+policy "three copies" {
+  condition     = topic.replication_factor >= 3
+  error_message = "it has ${topic.replication_factor}"
+}`
+	three := given.On(1, 2, 3)
+	for name, c := range map[string]struct {
+		first, second []state.BrokerID
+		pins, failure string
+		fails         bool
+	}{
+		"a pin takes replicas away":       {three, three, `0 = [1]`, "it has 1", true},
+		"a pin keeps them":                {three, three, `0 = [1, 2, 4]`, "", false},
+		"an old pin is only a warning":    {given.On(1), three, `0 = [1]`, "it has 1", false},
+		"an old pin excuses no other one": {given.On(1), three, `0 = [1], 1 = [2]`, "it has 1", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := loadHCL(t, `
+topic "orders" {
+  partitions          = 3
+  min_insync_replicas = 1
+  replicas { pin = { `+c.pins+` } }
+}`+policy)
+			p := planOf(d, given.Cluster(4, 1, topic("orders", c.first, c.second, three)))
+			assert.Equal(t, c.failure, policyFailures(p.Diagnostics))
+			assert.Equal(t, c.fails, p.Errored)
+		})
+	}
+}
+
 func TestAMergeIsEvaluatedByTheDeclaredFactorIfReplicasAreHidden(t *testing.T) {
 	d := loadHCL(t, `
 cluster "lab" { place_replicas = false }
