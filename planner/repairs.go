@@ -58,7 +58,7 @@ func repairOf(c *clusterModel, t *topicModel, p *state.Partition) *placement.Rep
 // copiesForWrites returns how many more copies a partition needs to accept writes with acks=all. It counts on the
 // copies in progress, and on a lower min ISR in the same plan. It returns 0 without a leader or a known min ISR.
 func copiesForWrites(c *clusterModel, t *topicModel, p *state.Partition) int {
-	minISR := c.configs.minISR(t.live.Config)
+	minISR := leaderMinISR(c, t, p)
 	if p.Leader == state.NoLeader || c.snapshot.Writable(p, minISR) {
 		return 0
 	}

@@ -104,7 +104,7 @@ func (s *Snapshot) extremeDefault(key string, lowest bool) (v ConfigValue, isDis
 }
 
 // AssumeHighestMinISR gives the topics that inherit their min ISR the highest one, if the brokers disagree. Any broker
-// can become a leader, and then enforces its own value. It changes the topics' configs in place.
+// can become a leader, and then enforces its own value: see MinISROn. It changes the topics' configs in place.
 func (s *Snapshot) AssumeHighestMinISR() {
 	highest, isDisputed := s.extremeDefault(MinISRConfig, false)
 	if !isDisputed {

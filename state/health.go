@@ -27,7 +27,7 @@ func (s *Snapshot) MinISRs() map[string]int {
 	return out
 }
 
-// Writable reports whether a partition accepts writes with acks=all, given its topic's min ISR.
+// Writable reports whether a partition accepts writes with acks=all, given its leader's min ISR. See MinISROn.
 func (s *Snapshot) Writable(p *Partition, minISR int) bool {
 	return p.Leader != NoLeader && len(p.ISR) >= s.RequiredISR(p, minISR)
 }

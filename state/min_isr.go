@@ -28,6 +28,31 @@ func (s *Snapshot) RequiredISR(p *Partition, minISR int) int {
 	return min(minISR, len(p.Replicas))
 }
 
+// MinISROn returns the min ISR that a broker enforces if it leads a partition of a topic. The argument minISR is the
+// topic's value, which is the highest one if the brokers disagree: see AssumeHighestMinISR. It is also the result if
+// the topic does not inherit that value, or if the broker's default is unknown.
+func (s *Snapshot) MinISROn(leader BrokerID, topic string, minISR int) int {
+	b, t := s.Broker(leader), s.Topic(topic)
+	if b == nil || t == nil || !t.Inherits(MinISRConfig) {
+		return minISR
+	}
+	own, err := strconv.Atoi(b.Config[MinISRConfig].Value)
+	if inherited, _ := t.MinISR(); err != nil || inherited != minISR {
+		return minISR
+	}
+	return min(own, minISR)
+}
+
+// LeaderMinISR returns the min ISR that the leader of a partition enforces now, or 0 if it is unknown.
+func (s *Snapshot) LeaderMinISR(tp TopicPartition) int {
+	p := s.Partition(tp)
+	if p == nil {
+		return 0
+	}
+	minISR, _ := s.Topic(tp.Topic).MinISR()
+	return s.MinISROn(p.Leader, tp.Topic, minISR)
+}
+
 // LoweredMinISR is a cluster-wide default of min.insync.replicas that overrides a higher value of the brokers.
 //
 // Kafka writes such a default when it enables eligible leader replicas (KIP-966), as an upgrade of metadata.version

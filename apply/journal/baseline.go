@@ -24,9 +24,8 @@ type Outages struct {
 
 // OutagesOf returns the outages in a snapshot.
 func OutagesOf(s *state.Snapshot) (o Outages) {
-	minISR := s.MinISRs()
 	for tp, p := range s.Partitions {
-		o.add(tp, p.Outage(minISR[tp.Topic]))
+		o.add(tp, p.Outage(s.LeaderMinISR(tp)))
 	}
 	slices.SortFunc(o.Offline, state.TopicPartition.Compare)
 	slices.SortFunc(o.UnderMinISR, state.TopicPartition.Compare)

@@ -65,8 +65,7 @@ func failsClients(s *state.Snapshot, tp state.TopicPartition, p *state.Partition
 	if len(p.ISR) == len(p.Replicas) {
 		return false // This is a shortcut for the usual case.
 	}
-	minISR, isKnown := s.Topic(tp.Topic).MinISR()
-	return isKnown && !s.Writable(p, minISR) && len(p.OutOfSync()) > 0
+	return !s.Writable(p, s.LeaderMinISR(tp)) && len(p.OutOfSync()) > 0
 }
 
 func (c *cluster) isGivenUp(p *state.Partition, id state.BrokerID) bool {

@@ -85,6 +85,9 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 			if p.UnderMinISR(minISR) && liveMinISR > 0 {
 				inEffect = min(minISR, liveMinISR) // A plan raises the value only once enough replicas are in sync.
 			}
+			if len(p.ISR) <= inEffect { // This test only saves work for a healthy partition.
+				inEffect = c.snapshot.MinISROn(p.Leader, t.Name, inEffect)
+			}
 			for r := range healthRules {
 				if healthRules[r].holds(c.snapshot, p, inEffect) {
 					affected[r] = append(affected[r], state.TopicPartition{Topic: t.Name, Partition: p.ID})

@@ -84,7 +84,8 @@ func writableMinISR(s *state.Snapshot, t *state.Topic, minISR int) (value int) {
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		// With all replicas in sync, a refusal is no outage: the min ISR is then too high for the replication factor.
-		refusesWrites := p.Leader != state.NoLeader && !s.Writable(p, minISR) && len(p.OutOfSync()) > 0
+		isWritable := s.Writable(p, s.MinISROn(p.Leader, t.Name, minISR))
+		refusesWrites := p.Leader != state.NoLeader && !isWritable && len(p.OutOfSync()) > 0
 		if refusesWrites && (value == 0 || len(p.ISR) < value) {
 			value = len(p.ISR)
 		}
@@ -108,9 +109,8 @@ func MovesThatStopWrites(
 	s *state.Snapshot, own []state.TopicPartition, carriedOver map[state.TopicPartition][]state.BrokerID,
 ) []Finding {
 	s = plans.WithCopies(s, carriedOver)
-	minISRs := s.MinISRs()
 	refusing := lists.Filter(own, func(tp state.TopicPartition) bool {
-		return plans.MoveStopsWrites(s, s.Partition(tp), minISRs[tp.Topic])
+		return plans.MoveStopsWrites(s, s.Partition(tp), s.LeaderMinISR(tp))
 	})
 	if len(refusing) == 0 {
 		return nil

@@ -89,7 +89,7 @@ func (h *Health) updateGate(g *outageGate, degraded []state.TopicPartition) {
 	var outages []*event.Blocker
 	isOlderThanRun := false
 	for _, tp := range degraded {
-		if outage := h.View.Partition(tp).Outage(h.MinISR[tp.Topic]); !g.baseline.Excuses(tp, outage) {
+		if outage := h.View.Partition(tp).Outage(h.LeaderMinISR(tp)); !g.baseline.Excuses(tp, outage) {
 			outages = append(outages, h.outageBlocker(tp, outage))
 			isOlderThanRun = isOlderThanRun || h.ofRun.baseline.Excuses(tp, outage)
 		}
@@ -121,5 +121,5 @@ func (h *Health) outageBlocker(tp state.TopicPartition, outage state.Outage) *ev
 	}
 	return event.PartitionBlocker("min_isr", tp, event.NoBroker, "Check its brokers, their disks and their network.",
 		"it has only %s in sync, fewer than min.insync.replicas = %d",
-		phrase.Count(len(h.View.Partition(tp).ISR), "replica"), h.MinISR[tp.Topic])
+		phrase.Count(len(h.View.Partition(tp).ISR), "replica"), h.LeaderMinISR(tp))
 }

@@ -129,7 +129,7 @@ func (k *Demote) Gate(t *step.Task) *event.Blocker {
 	case k.isHandover(t):
 		return k.handoverGate(t)
 	}
-	return nil
+	return k.health.NewLeaderGate(tp, leader)
 }
 
 // hasSentReassignment reports whether the plan's reassignment of a partition has been sent to Kafka. That can happen

@@ -66,7 +66,7 @@ func (k *ElectLeaders) Check(t *step.Task) step.Observation {
 	return step.Conflict("its replicas are %v, not %v", p.Replicas, t.Move.After)
 }
 
-// Gate waits until the partition is not moving, and its preferred leader is in sync.
+// Gate waits until the partition is not moving, and its preferred leader is in sync and would accept writes.
 func (k *ElectLeaders) Gate(t *step.Task) *event.Blocker {
 	p := k.session.View.Partition(t.Partition())
 	preferred := t.Move.After[0]
@@ -79,7 +79,7 @@ func (k *ElectLeaders) Gate(t *step.Task) *event.Blocker {
 			"its preferred leader, broker %d, is out of sync", preferred).
 			PermanentIf(k.health.IsLost(p, preferred))
 	}
-	return nil
+	return k.health.NewLeaderGate(t.Partition(), preferred)
 }
 
 // Admit starts as many elections as the limit on leader changes allows.

@@ -72,7 +72,7 @@ func (k *Reassign) acceptsWrites(tp state.TopicPartition, minISR int) bool {
 	if minISR == 0 {
 		minISR = len(p.Replicas)
 	}
-	return k.session.View.Writable(p, minISR)
+	return k.session.View.Writable(p, k.spec.MinISROn(p.Leader, tp.Topic, minISR))
 }
 
 // allAcceptWrites reports whether every partition of the cluster is known to accept writes with acks=all.

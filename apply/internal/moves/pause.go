@@ -116,7 +116,7 @@ func restoresWrites(s *session.Session, spec *step.Spec, m plans.Move) bool {
 	if p == nil {
 		return false
 	}
-	minISR := minISRDuringMoves(s, spec, m.Topic)
+	minISR := spec.MinISROn(p.Leader, m.Topic, minISRDuringMoves(s, spec, m.Topic))
 	if s.View.CarriedOver[m.Key()] != nil && plans.MoveStopsWrites(s.View.Snapshot, p, minISR) {
 		return true // The move cannot be cancelled, so only its end brings writes back.
 	}

@@ -29,9 +29,9 @@ const unlessOffline = ", unless a partition of the topic has no leader"
 // CancelUnwritable cancels ballast's moves that are the only reason why writes fail, for a command without tasks. It
 // returns the partitions of the cancelled moves. It fails as Cancel does.
 func CancelUnwritable(s *session.Session) ([]state.TopicPartition, error) {
-	minISRs := s.View.MinISRs()
 	mayStopWrites := func(m plans.Move) bool {
-		return s.OwnsMove(m.Key()) && plans.MoveStopsWrites(s.View.Snapshot, s.View.Partition(m.Key()), minISRs[m.Topic])
+		tp := m.Key()
+		return s.OwnsMove(tp) && plans.MoveStopsWrites(s.View.Snapshot, s.View.Partition(tp), s.View.LeaderMinISR(tp))
 	}
 	if !slices.ContainsFunc(s.Recorded.SortedMoves(), mayStopWrites) {
 		return nil, nil
@@ -53,9 +53,9 @@ func WarnOfUnwritableRedirects(s *session.Session) {
 	live := plans.WithCopies(s.View.Snapshot, copies)
 	partitions := slices.SortedFunc(maps.Keys(copies), state.TopicPartition.Compare)
 	// If the command must stop, the min ISRs stay unknown, and the caller learns of that with its next request.
-	minISRs, _ := readMinISRs(s, lists.Map(partitions, func(tp state.TopicPartition) string { return tp.Topic }))
+	minISRs, _ := readMinISRs(s, partitions)
 	refusing := lists.Filter(partitions, func(tp state.TopicPartition) bool {
-		return plans.MoveStopsWrites(live, live.Partition(tp), minISRs[tp.Topic])
+		return plans.MoveStopsWrites(live, live.Partition(tp), minISRs.on(live.Partition(tp).Leader, tp.Topic))
 	})
 	if len(refusing) == 0 {
 		return

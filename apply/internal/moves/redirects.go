@@ -97,7 +97,7 @@ func (t *throttles) isRedirectedRepair(r journal.Redirect) bool {
 	}
 	p := *live.Partition(r.TopicPartition)
 	p.Adding = state.Union(receivers, p.Adding...)
-	minISR := minISRDuringMoves(t.session, t.spec, r.Topic)
+	minISR := t.spec.MinISROn(p.Leader, r.Topic, minISRDuringMoves(t.session, t.spec, r.Topic))
 	if plans.MoveStopsWrites(live, &p, minISR) { // No cancel stops these copies, so only their end brings writes back.
 		return t.spec.TemporaryMinISRs[r.Topic] == nil // minISR does not show a value that this run lowers.
 	}

@@ -102,7 +102,7 @@ func (g *writeGuard) loweringGate(m *move) *event.Blocker {
 // them during its move, or after it. It is false for a partition that already refuses such writes.
 func (g *writeGuard) stopsWrites(m *move, minISR int) bool {
 	p := g.session.View.Partition(m.Partition())
-	if p == nil || !g.session.View.Writable(p, minISR) {
+	if p == nil || !g.session.View.Writable(p, g.spec.MinISROn(p.Leader, m.Topic, minISR)) {
 		return false
 	}
 	removed := state.Without(p.Replicas, m.Move.After)

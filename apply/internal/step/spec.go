@@ -93,3 +93,15 @@ func (spec *Spec) IsRecreated(t *state.Topic) bool {
 	was := spec.Initial.Topic(t.Name)
 	return was != nil && was.HasDifferentID(t)
 }
+
+// MinISROn is state.Snapshot.MinISROn for the time of a run. A min ISR that the plan sets is the same on all brokers.
+func (spec *Spec) MinISROn(leader state.BrokerID, topic string, minISR int) int {
+	own := spec.Initial.MinISROn(leader, topic, minISR)
+	if own == minISR || spec.Plan.DefaultsChange().InheritedAs(state.MinISRConfig) != nil {
+		return minISR
+	}
+	if c := spec.Changes[topic]; c != nil && c.Changed(state.MinISRConfig) != nil {
+		return minISR
+	}
+	return own
+}
