@@ -249,6 +249,6 @@ func TestNothingAdvisesDroppingAnUnreadReplica(t *testing.T) {
 	pinning := declaredTopic("a", 0, 0)
 	pinning.Replicas.Pin = map[int32][]state.BrokerID{0: {3, 1, 2}}
 	advice := diagnostic(t, planOf(desired(pinning), live), plans.AwaitsConsent).FullDetail()
-	assert.Contains(t, advice, "Plan again")
+	assert.Contains(t, advice, "Try again")
 	assert.NotContains(t, advice, "refill")
 }

@@ -38,7 +38,7 @@ func (a riskAdvice) explain(list RiskyPartitions) string {
 		sentenceIf(slices.ContainsFunc(list, riskyPartition.IsLimit) || a.retentionForOldKafka() == "-1",
 			"With a higher limit, disks grow."),
 		sentenceIf(slices.ContainsFunc(list, isPolicy), "Give each topic its own cleanup.policy to end that risk."),
-		sentenceIf(has(plans.UnknownDefaults) || has(plans.UnreadReplica), "Plan again once that broker responds."),
+		sentenceIf(has(plans.UnknownDefaults) || has(plans.UnreadReplica), "Try again once that broker responds."),
 		sentenceIf(has(plans.ShortReplica), "`ballast status` says how to refill such a replica."))
 }
 

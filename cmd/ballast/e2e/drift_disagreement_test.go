@@ -80,7 +80,7 @@ func TestImportDeclaresTheValueThatKeepsTheMostRecords(t *testing.T) {
 	}
 }
 
-func TestDriftNeedsEachLiveBrokersConfigsForBrokerDefaults(t *testing.T) {
+func TestDriftNeedsEachLiveBrokersConfigs(t *testing.T) {
 	t.Parallel()
 	ofBroker3 := func(req kmsg.Request) bool {
 		return req.(*kmsg.DescribeConfigsRequest).Resources[0].ResourceName == "3"
@@ -88,8 +88,6 @@ func TestDriftNeedsEachLiveBrokersConfigsForBrokerDefaults(t *testing.T) {
 	fault := sandbox.Fault{Key: kmsg.DescribeConfigs.Int16(), Only: ofBroker3, Code: kerr.UnknownServerError.Code}
 	onRemote(t, scene{}, func(r *remote) {
 		remove := r.InjectFault(fault)
-		r.expect(exitDone, "drift")
-		r.declareIn("", "broker_defaults {}")
 		r.expect(exitError, "drift", "Cannot read the configs of broker 3")
 		remove()
 		r.perform(steps(stopping(3)))

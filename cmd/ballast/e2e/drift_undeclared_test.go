@@ -373,7 +373,8 @@ func TestRetentionOnAnInternalTopicGetsAWarning(t *testing.T) {
 func TestReportsDoNotDependOnTheBrokerThatResponds(t *testing.T) {
 	b := importTeams(t, together(override(state.MinISRConfig, "3", 3), override(state.UncleanElection, "true", 2)))
 	for range 6 {
-		b.ballast(exitChanges, "", "check", "-without-broker", "1")
+		b.ballast(exitDone, "", "check", "-without-broker", "1")
+		b.ballast(exitChanges, "", "check", "-without-broker", "2") // Broker 3 would lead.
 		b.ballast(exitDone, "1 on brokers 1, 2; 3 on broker 3", "topics", "-traffic", "none", "-topic", "pay.events")
 		assert.Contains(t, b.ballast(exitDone, "false on brokers 1, 3", "status", "-full"), "unclean_leader_election")
 	}

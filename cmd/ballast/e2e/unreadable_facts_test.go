@@ -427,29 +427,30 @@ func TestASnapshotWarnsOfWhatItLacks(t *testing.T) {
 	})
 }
 
-func TestDriftFailsOnlyIfItNeedsTheBrokerBehindAFirewall(t *testing.T) {
+func TestDriftFailsIfABrokerIsBehindAFirewall(t *testing.T) {
 	t.Parallel()
-	for hcl, want := range map[string]struct {
-		code int
-		says string
-	}{
-		"":                             {exitDone, "No drift in the parts that could be read"},
-		`broker "2" { drain = false }`: {exitError, "Cannot compare the cordon of broker 2 with drain = false"},
-		`broker "2" { drain = true }`:  {exitError, "Cannot compare the cordon of broker 2 with drain = true"},
-		`broker "4" { drain = false }`: {
-			exitDone, "Cannot read the configs, the log dirs and the consumer groups of broker 2",
-		},
+	for hcl, says := range map[string]string{
+		"":                             "Cannot read the configs",
+		`broker "2" { drain = false }`: "Cannot compare the cordon of broker 2 with drain = false",
+		`broker "2" { drain = true }`:  "Cannot compare the cordon of broker 2 with drain = true",
 	} {
 		t.Run(cmp.Or(hcl, "no broker block"), func(t *testing.T) {
 			onRemote(t, scene{hcl: hcl}, func(r *remote) {
 				r.fail(sandbox.Dropped, 2)
-				o := r.expect(want.code, "drift", want.says, r.address(2), "firewall",
-					`ballast_unread{broker="2",cause="unreachable"`)
-				assert.Equal(t, want.code == exitDone, strings.Contains(o.files, `ballast_drift{cluster="lab"} 0`), o.files)
-				r.expect(exitError, "drift -include transient")
+				o := r.expect(exitError, "drift", says, r.address(2), "firewall", `ballast_unread{broker="2",cause="unreachable"`)
+				assert.NotContains(t, o.files, `ballast_drift{cluster="lab"} 0`)
 			})
 		})
 	}
+}
+
+func TestDriftAsksABrokerAgainThatHasJustStarted(t *testing.T) {
+	t.Parallel()
+	onRemote(t, scene{}, func(r *remote) {
+		notReady := sandbox.Fault{Key: kmsg.DescribeConfigs.Int16(), Brokers: given.On(2), Code: kerr.UnknownServerError.Code}
+		time.AfterFunc(time.Second, r.InjectFault(notReady))
+		r.expect(exitDone, "drift", "No drift.")
+	})
 }
 
 func TestAVerdictSaysWhichFactItLacks(t *testing.T) {

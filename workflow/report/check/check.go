@@ -28,7 +28,8 @@ type Options struct {
 	// WithoutSites are the names of site blocks in Config.
 	WithoutSites []string
 	// Accept has globs of topics that are allowed to be unavailable during the stop. It applies only to
-	// partitions that have too few replicas to survive the stop.
+	// partitions that have too few replicas to survive the stop. A topic's exact name also accepts that a new leader
+	// deletes its records.
 	Accept []string
 	// Config says which brokers are dead, and gives the racks of brokers that are down. It can be nil.
 	Config *config.Desired
@@ -92,7 +93,7 @@ func (c checker) evaluate(d *config.Desired, o Options, unread []state.Unread) (
 	deadReasons, deadWarnings := c.deadBrokerFindings()
 	quorumReasons, quorumWarnings := c.quorumFindings()
 	partitionReasons, partitionWarnings := c.partitionFindings(d)
-
+	electionReasons, electionWarnings := c.electionFindings(d)
 	warnings = slices.Concat(
 		c.unfinishedDrains(d),
 		c.emptyBrokers(d),
@@ -100,6 +101,7 @@ func (c checker) evaluate(d *config.Desired, o Options, unread []state.Unread) (
 		deadWarnings,
 		quorumWarnings,
 		partitionWarnings,
+		electionWarnings,
 		unreadWarnings,
 		c.notOffered(),
 		c.uncheckedControllers(o),
@@ -109,14 +111,8 @@ func (c checker) evaluate(d *config.Desired, o Options, unread []state.Unread) (
 		const summary = "The cluster does not list its replicas, so the effect of a stop is unknown"
 		return []Finding{{Code: NotOffered, Summary: summary}}, warnings
 	}
-	reasons = slices.Concat(
-		controllerReasons,
-		c.missingBrokers(),
-		deadReasons,
-		quorumReasons,
-		unreadReasons,
-		partitionReasons,
-	)
+	reasons = slices.Concat(controllerReasons, c.missingBrokers(), deadReasons, quorumReasons, unreadReasons,
+		partitionReasons, electionReasons)
 	return reasons, warnings
 }
 
@@ -479,10 +475,9 @@ func (c checker) needs(u state.Unread) bool {
 	}
 	switch u.What {
 	case state.PartBrokerConfig:
-		// A restart depends on the thread counts. If they are denied, the check only warns, since it could never pass.
+		// Any broker that stays can become a leader, and then applies its own defaults. One that is to stop may hang.
 		id, _ := u.Broker()
-		knowsThreads := slices.ContainsFunc(state.ThreadCounts, c.Snapshot.KnowsThreads)
-		return c.stops(id) && c.brokers[id].noResponse == nil && !knowsThreads && u.Cause != "" && !u.Cause.IsDenial()
+		return !c.hosted && !c.stops(id)
 	case state.PartELR, state.PartACLs, state.PartValidation,
 		state.PartGroups, state.PartGroupOffsets, state.PartGroupMembers, state.PartOffsets:
 		return false // The verdict rests on brokers, voters, ISRs and each topic's min ISR, and not on these parts.

@@ -60,6 +60,16 @@ func unreadBecause(cause state.Cause, what state.Part, name string) edit {
 	}
 }
 
+// defaults gives each broker its own default of a config, which the topic inherits.
+func defaults(key string, values ...string) edit {
+	return func(s *scenario) {
+		for i, value := range values {
+			s.Snapshot.Brokers[i].Config = map[string]state.ConfigValue{key: {Value: value, Source: state.SourceStatic}}
+		}
+		s.Snapshot.AssumeHighestMinISR()
+	}
+}
+
 func hosted(s *scenario) { s.Config = &config.Desired{Cluster: config.Cluster{Hosted: true}} }
 
 func votersFail(err error) edit {
@@ -142,8 +152,36 @@ func TestReasons(t *testing.T) {
 	claim("its broker stops", "restart_drops_defaults", unsafeThreads, stop(1))
 	claim("a broker with more threads stops", "", unsafeThreads, stop(2))
 	claim("a broker with unknown threads stops", "restart_drops_defaults", unsafeThreads, stop(3))
-	claim("no thread counts arrive", "unknown", unreadBecause(state.CauseTimeout, state.PartBrokerConfig, "1"), stop(1))
-	claim("thread counts are denied", "", unreadBecause(state.CauseUnauthorized, state.PartBrokerConfig, "1"), stop(1))
+
+	lacksConfigs := unreadBecause(state.CauseTimeout, state.PartBrokerConfig, "4")
+	claim("a broker's configs are unread", "unknown", lacksConfigs)
+	claim("they are denied", "unknown", unreadBecause(state.CauseUnauthorized, state.PartBrokerConfig, "4"), stop(1))
+	claim("that broker stops", "", lacksConfigs, stop(4))
+	claim("that broker is down", "", lacksConfigs, down(4), stop(1))
+	claim("the cluster is hosted", "", lacksConfigs, hosted, stop(1))
+
+	short := func(s *scenario) { s.partition.Short = given.On(2) }
+	keepsAnHour := defaults(state.RetentionMsDefault, "604800000", "3600000", "604800000", "604800000")
+	consent := func(s *scenario) {
+		allowed := config.Consent{Values: map[string]*string{state.RetentionMs: new("3600000")}}
+		s.Config = &config.Desired{Topics: []config.Topic{{Name: "orders", AllowDataLoss: allowed}}}
+	}
+	claim("the successor is short", "would_lose_records", short, stop(1))
+	claim("the successor may be short", "unknown", func(s *scenario) { s.partition.MaybeShort = given.On(2) }, stop(1))
+	claim("only a later replica is short", "", short, on(1, 3, 2), stop(1))
+	claim("the short replica stops", "", short, stop(2))
+	claim("a glob accepts no loss", "would_lose_records", short, stop(1), accept("ord*"))
+	claim("the topic's name does", "", short, stop(1), accept("orders"))
+	claim("the successor keeps fewer records", "would_lose_records", keepsAnHour, stop(1))
+	claim("the files consent to that", "", keepsAnHour, consent, stop(1))
+	claim("a short replica has no consent", "would_lose_records", keepsAnHour, short, consent, stop(1))
+
+	minISRs := func(values ...string) edit { return defaults(state.MinISRConfig, values...) }
+	claim("the leader asks for less than others", "lagging", minISRs("2", "3", "3", "3"), isr(1, 2))
+	claim("the leader asks for more", "under_min_isr lagging", minISRs("3", "2", "2", "2"), isr(1, 2))
+	claim("the successor asks for less", "", minISRs("3", "2", "3", "3"), stop(1))
+	claim("the successor asks for more", "cannot_survive", minISRs("2", "3", "2", "2"), stop(1))
+	claim("the leader that stays asks for less", "", minISRs("2", "3", "3", "3"), stop(3))
 
 	claim("configs are unknown", "unknown", func(s *scenario) { s.Snapshot.Topics[0].Config = nil })
 	claim("topics are hidden", "unknown", unread("replicas", "1"))
