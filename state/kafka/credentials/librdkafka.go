@@ -4,8 +4,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
+	"ballast/internal/lists"
 	"ballast/state/kafka/connection"
 )
 
@@ -20,6 +22,9 @@ const (
 	oidcClientSecret  = "sasl.oauthbearer.client.secret"
 	oidcExtensions    = "sasl.oauthbearer.extensions"
 	caLocation        = "ssl.ca.location"
+	oidcCALocation    = "https.ca.location"
+	oidcCAText        = "https.ca.pem"
+	oidcGrantType     = "sasl.oauthbearer.grant.type"
 	verifiesBrokers   = "enable.ssl.certificate.verification"
 )
 
@@ -35,6 +40,9 @@ var supportedLibrdkafka = map[string][]string{
 	oidcClientID:               nil,
 	oidcClientSecret:           nil,
 	oidcExtensions:             nil,
+	oidcGrantType:              {"client_credentials"},
+	oidcCALocation:             nil,
+	oidcCAText:                 nil,
 	caLocation:                 nil,
 	"ssl.ca.pem":               nil,
 	"ssl.certificate.location": nil,
@@ -52,7 +60,7 @@ var aliases = [][2]string{
 	{oidcClientSecret, oauthClientSecret},
 }
 
-// resolveAliases copies the values of librdkafka's aliases to Java's names.
+// resolveAliases copies the values of librdkafka's aliases to Java's names, and adds librdkafka's default port.
 func (p *settings) resolveAliases() error {
 	for _, pair := range aliases {
 		alias, name := pair[0], pair[1]
@@ -64,7 +72,20 @@ func (p *settings) resolveAliases() error {
 			return contradiction(name, alias)
 		}
 	}
+	if p.isLibrdkafka {
+		p.values["bootstrap.servers"] = strings.Join(lists.Map(p.list("bootstrap.servers"), withDefaultPort), ",")
+	}
 	return nil
+}
+
+// lacksPort matches an address that is only a host, perhaps after a scheme.
+var lacksPort = regexp.MustCompile(`^(\w+://)?([\w.-]+|\[.+\])$`)
+
+func withDefaultPort(address string) string {
+	if lacksPort.MatchString(address) {
+		return address + ":9092"
+	}
+	return address
 }
 
 func contradiction(first, second string) error {
@@ -143,10 +164,10 @@ func (p *settings) checkVerifiesBrokers() error {
 		"Remove that line. If this machine does not trust the authority, write:\n  %s=FILE", caLocation)
 }
 
-// resolveCALocation handles the values of ssl.ca.location that name no file: "probe" stands for this machine's
-// authorities, and a directory for the certificates that OpenSSL finds in it.
+// resolveCALocation handles the values of ssl.ca.location and https.ca.location that name no file: "probe" stands for
+// this machine's authorities, and a directory for the certificates that OpenSSL finds in it.
 func (p *settings) resolveCALocation(in Input) Input {
-	if p.values[caLocation] == "probe" {
+	if p.values[in.Setting] == "probe" {
 		return Input{}
 	}
 	hashedNames, _ := fs.Glob(os.DirFS(in.File), "????????.[0-9]") // The pattern is valid.
@@ -155,9 +176,9 @@ func (p *settings) resolveCALocation(in Input) Input {
 	}
 	var bundle []string
 	for _, name := range hashedNames {
-		if content, err := readFile(caLocation, filepath.Join(in.File, name)); err == nil { // A link can be broken.
+		if content, err := readFile(in.Setting, filepath.Join(in.File, name)); err == nil { // A link can be broken.
 			bundle = append(bundle, string(content))
 		}
 	}
-	return Input{Setting: caLocation, Text: strings.Join(bundle, "\n") + "\n"}
+	return Input{Setting: in.Setting, Text: strings.Join(bundle, "\n") + "\n"}
 }

@@ -1,6 +1,8 @@
 package credentials
 
 import (
+	"bytes"
+	"encoding/pem"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -9,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pavlo-v-chernykh/keystore-go/v4"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -156,4 +159,44 @@ func TestAFileWithoutALoginGetsALineThatWorks(t *testing.T) {
 	}
 	_, err := s.read(saslOnly)
 	require.ErrorContains(t, err, "Krb5LoginModule required useKeyTab=true")
+}
+
+func TestAnAddressOfKcatHasADefaultPort(t *testing.T) {
+	o, err := newStores(t).read("metadata.broker.list=a,b:1, [::1],PLAINTEXT://c")
+	require.NoError(t, err)
+	assert.Equal(t, []string{"a:9092", "b:1", "[::1]:9092", "c:9092"}, o.Bootstrap)
+}
+
+func TestLibrdkafkaNamesTheAuthorityOfTheTokenEndpoint(t *testing.T) {
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, `{"access_token": "granted"}`)
+	}))
+	defer server.Close()
+	s := newStores(t)
+	s.put("endpoint.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
+	tokenWith := func(line string) (string, error) {
+		return s.login(saslOnly, "sasl.mechanisms=OAUTHBEARER", oidcGrantType+"=client_credentials",
+			oauthEndpoint+"="+server.URL, oidcClientID+"=me", oidcClientSecret+"=hunter", line).Token(t.Context())
+	}
+	token, err := tokenWith(oidcCALocation + "=endpoint.pem")
+	require.NoError(t, err)
+	assert.Equal(t, "granted", token)
+	for _, line := range []string{"", oidcCALocation + "=cert.pem", oidcCALocation + "=probe"} {
+		_, err = tokenWith(line)
+		require.ErrorContains(t, err, "Name its authority in https.ca.location", line)
+	}
+}
+
+func TestAJKSPasswordIsHashedByCharacter(t *testing.T) {
+	s := newStores(t)
+	jks := keystore.New()
+	authority, _ := pem.Decode([]byte(s.files["cert.pem"]))
+	entry := keystore.TrustedCertificateEntry{Certificate: keystore.Certificate{Type: "X.509", Content: authority.Bytes}}
+	require.NoError(t, jks.SetTrustedCertificateEntry("ca", entry))
+	var content bytes.Buffer
+	require.NoError(t, jks.Store(&content, []byte("h\xfcnter"))) // The library then hashes the UTF-16 of "hünter".
+	opened, err := decodeJKS(content.Bytes(), Password{Text: "hünter"})
+	require.NoError(t, err)
+	assert.Len(t, opened.certificates, 1)
 }
