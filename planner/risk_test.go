@@ -118,6 +118,10 @@ func TestWhatAPlanSaysOfAnEdit(t *testing.T) {
 		"smaller mirrored records": {configuring("busy", "max.message.bytes", "1kB"), mirrored, "mirror_changed", ""},
 		"old timestamps expire":    {byProducers, stampedByBrokers("60000"), "old_timestamps_expire", "allow_data_loss"},
 		"old timestamps stay":      {byProducers, stampedByBrokers("-1"), "old_timestamps_expire", ""},
+		"old timestamps weaken a compaction lag": {byProducers, func(s *state.Snapshot) {
+			stampedByBrokers("-1")(s)
+			given.WithDefaults(*s.Topic("busy"), state.CleanupPolicy, "compact", state.MinCompactionLag, "60000")
+		}, "old_timestamps_expire", "allow_data_loss"},
 		"no room for a marker": {
 			configuring("busy", "max.message.bytes", "77"), nil, "max_message_bytes_lowered", "revoke their Write",
 		},
@@ -176,6 +180,7 @@ func TestLeavingLogAppendTimeNeedsConsentIfRecordsExpire(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			live := clusterInUse()
 			given.WithOverrides(*live.Topic("idle"), state.TimestampType, c.before)
+			given.WithDefaults(*live.Topic("idle"), state.MinCompactionLag, "0")
 			lines := "config = { " + c.configs + " }"
 			if c.consent != "" {
 				lines += "\nallow_data_loss = { " + c.consent + " }"
