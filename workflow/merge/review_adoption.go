@@ -23,14 +23,25 @@ func (r *reviewer) adopts(topic string) bool {
 	return r.base.Topic(topic) == nil && r.head.Topic(topic) != nil && r.live.Topic(topic) != nil
 }
 
-// importAgain returns the remedy that writes the live values into the new block of a topic, or into all blocks if
-// topic is "". The first import gets one command for all of its blocks, since it has no other edits to lose.
-func (r *reviewer) importAgain(topic string) diag.Remedy {
+// adviseToDeclareLive says how a new block gets the live value of a key. An import without -topic would also revert the
+// other merges that are not applied yet. So only the first import gets that command, since it has none to lose.
+func (r *reviewer) adviseToDeclareLive(d *diag.Diagnostic, key plans.Key) {
 	command := phrase.Ballast("import", "-update")
-	if topic != "" && len(r.base.Topics) > 0 {
+	switch topic := topicOf(key); {
+	case len(r.base.Topics) == 0:
+	case topic != "":
 		command = command.With("-topic", topic)
+	default:
+		live, _ := r.live.ValuesOf(entityOf(key))
+		if value, isSet := live[key.Item]; isSet {
+			d.Detail += fmt.Sprintf("\nTo keep the live value, set %s to %q in the new block.", key.Item, value)
+		} else {
+			d.Detail += fmt.Sprintf("\nTo keep the live value, remove %s from the new block.", key.Item)
+		}
+		return
 	}
-	return diag.Remedy{Purpose: "To declare the live values, run this on this branch", Command: command}
+	keep := diag.Remedy{Purpose: "To declare the live values, run this on this branch", Command: command}
+	d.Remedies = slices.Insert(d.Remedies, 0, keep)
 }
 
 // warnOfOmittedConfigs warns of each new block that lacks some overrides of its existing topic.

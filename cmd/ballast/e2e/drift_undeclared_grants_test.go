@@ -137,7 +137,7 @@ func TestAnotherTeamsErrorsHideNoUndeclaredPrincipal(t *testing.T) {
 func TestTheResultOfAnEmptyBlockSaysThatTheGrantStays(t *testing.T) {
 	b := newBranch(t, topicA+`principal "User:app" { reads = ["a"] }`, readACL("User:app", "a"), readACL("User:bob", "a"))
 	b.reportingJob(exitDone)
-	assert.Equal(t, 2, strings.Count(b.ballast(exitChanges, "", "drift"), "only a first step"))
+	assert.Equal(t, 1, strings.Count(b.ballast(exitChanges, `operations = ["Read"]`, "drift"), "only a first step"))
 	b.write("bob.hcl", `principal "User:bob" {}`)
 	merge := b.commit(topicA + `principal "User:app" { reads = ["a"] }`)
 	b.expectResults(b.reportingJob(exitDone), results{merge: `can leave drift.*grant of principal .*User:bob.* stays`})

@@ -3,6 +3,7 @@ package drift
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"ballast/config"
 	"ballast/config/diag"
@@ -209,6 +210,9 @@ func (g *UnmanagedGrantee) addRemedies(d *config.Desired, items []Item, managesO
 	keep := diag.Remedy{Purpose: "To keep it", In: folder, Declare: block, Command: phrase.Ballast("import", "-update")}
 	undo := throughEmptyBlock(block, folder, plans.AccessAddress(g.Grantee))
 	keep.Notes = []string{"The empty block is only a first step. The import writes the ACLs into it."}
+	if lines := allowBlocks(g.ACLs); managesOnlyDifferences && lines != nil {
+		keep.Declare, keep.Command, keep.Notes = newBlock(d, "principal", g.Principal, lines...), nil, nil
+	}
 	undo.Notes = []string{"The empty block is only a first step. Its merge keeps the ACLs, and that command revokes them."}
 	if managesOnlyDifferences && len(g.ACLs) > 1 {
 		undo.Notes = append(undo.Notes, "That revokes "+phrase.Fold(g.ACLs, len(g.ACLs), state.ACL.String)+".")
@@ -232,6 +236,21 @@ func (g *UnmanagedGrantee) addRemedies(d *config.Desired, items []Item, managesO
 			items[i].Remedies = []diag.Remedy{keep, undo}
 		}
 	}
+}
+
+// allowBlocks returns the lines that declare some grants, or nil unless each is a plain grant for all hosts.
+func allowBlocks(acls []state.ACL) (lines []string) {
+	for _, onResource := range lists.GroupBy(acls, func(acl state.ACL) state.Resource { return acl.Resource }) {
+		resource, patternType := config.SpellResource(onResource[0].Resource)
+		isPlain := func(acl state.ACL) bool { return !acl.Deny && acl.Host == state.Wildcard && config.CanDeclare(acl) }
+		if patternType != "" || !lists.All(onResource, isPlain) {
+			return nil
+		}
+		operations := lists.Map(onResource, func(acl state.ACL) string { return config.QuoteHCL(string(acl.Operation)) })
+		lines = append(lines, "allow {", "  resources  = ["+config.QuoteHCL(resource)+"]",
+			"  operations = ["+strings.Join(operations, ", ")+"]", "}")
+	}
+	return lines
 }
 
 // adviseOnListed sets the Remedies of a grantee that a plain import can skip, or that is an administrator.
