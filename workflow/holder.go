@@ -5,8 +5,6 @@ import (
 	"context"
 	"os"
 	"os/user"
-	"slices"
-	"strings"
 	"time"
 
 	"ballast/apply/journal"
@@ -29,29 +27,6 @@ func Holder(command string) journal.Holder {
 	}
 	h.URL = forge.Environment(os.Getenv).JobURL()
 	return h
-}
-
-// History returns the past runs, the newest first. If the configuration is in a git checkout, each run has the commits
-// since the run before it. It fails if the journal cannot be read.
-func (c *Cluster) History(ctx context.Context) ([]journal.Run, error) {
-	const maxCommits = 3
-	runs, err := c.Journal.History(ctx)
-	checkout, gitErr := git.Open(ctx, c.ws.Options.Dir)
-	if err != nil || gitErr != nil {
-		return runs, err
-	}
-	for i := range runs {
-		// A job that continues an earlier one has the same commit, and gets the same list.
-		hasOtherCommit := func(r journal.Run) bool {
-			return r.Commit != "" && r.Commit != runs[i].Commit && !strings.HasSuffix(r.Commit, "-dirty")
-		}
-		since := ""
-		if j := slices.IndexFunc(runs[i:], hasOtherCommit); j >= 0 {
-			since = runs[i+j].Commit
-		}
-		runs[i].Commits = checkout.LastCommits(ctx, runs[i].Commit, since, maxCommits)
-	}
-	return runs, nil
 }
 
 // commit returns the commit that the configuration comes from, or "" if it is unknown. The result can end in

@@ -41,6 +41,7 @@ func TestHistoryAndStatusFollowARunThatDies(t *testing.T) {
 	s.applyAndSignal(os.Interrupt)
 	s.ballast(exitDone, "apply", "-auto-approve", "-throttle", "none")
 	assert.Equal(t, "apply done, apply stopped, cancel cancelled, apply aborted", s.history())
+	assert.Equal(t, 2, strings.Count(s.ballast(exitDone, "history"), "These settings were planned"))
 }
 
 func TestHistoryNamesTheAuthorsOfAJobsCommits(t *testing.T) {
@@ -60,4 +61,34 @@ func TestHistoryNamesTheAuthorsOfAJobsCommits(t *testing.T) {
 	checkSchema(t, schemaOf(t, "history"), "history", b.ballast(exitDone, "", "history", "-json"))
 	require.NoError(t, os.RemoveAll(b.root+"/.git"))
 	assert.NotContains(t, b.ballast(exitDone, "2 runs", "history"), "by first")
+}
+
+func TestHistorySaysWhoChangedWhichSetting(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.merge(exitDone, "", topicWith("a", segmentOf("2h"))+topicC)
+	b.write("main.hcl", topicWith("a", segmentOf("3h"))+topicC)
+	b.git("commit", "-qam", "Unreviewed")
+	b.apply(exitDone, "", "topic.a")
+	all := b.ballast(exitDone, "The history goes back to", "history")
+	assert.Contains(t, all, `~ topic "a": segment.ms  7 days -> 2 hours`)
+	assert.Contains(t, all, `~ topic "a": segment.ms  2 hours -> 3 hours`)
+	assert.Contains(t, all, `+ topic "c"`)
+	assert.NotContains(t, all, "Unreviewed", "a run by hand has applied no commits")
+
+	assert.NotContains(t, b.ballast(exitDone, "2 of 2 runs", "history", "-target", "topic.a:segment.*"), `"c"`)
+	assert.NotContains(t, b.ballast(exitDone, "1 of 2 runs", "history", "-target", "topic.c"), "segment.ms")
+	b.ballast(exitDone, "0 of 2 runs", "history", "-target", "topic.a:retention.ms")
+	b.ballast(exitError, `Invalid -target "a"`, "history", "-target", "a")
+}
+
+func TestHistoryNamesTheRunsThatCanHideAMatch(t *testing.T) {
+	b := newBranch(t, topicA)
+	hcl := topicA
+	for _, name := range strings.Split("cdefghijkl", "") {
+		hcl += newTopic(name, 1)
+	}
+	b.merge(exitDone, "", hcl)
+	b.ballast(exitDone, "10 more settings", "history")
+	b.ballast(exitDone, "can hide a match", "history", "-target", "topic.l:partitions")
+	checkSchema(t, schemaOf(t, "history"), "history", b.ballast(exitDone, "cut_runs", "history", "-json", "-target", "topic.l"))
 }
