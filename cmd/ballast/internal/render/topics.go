@@ -58,7 +58,7 @@ func topicsOrTeamsTable(o layout.Options, r *topics.Report) (rows layout.Table, 
 	}
 	if describesOneTopic(r) { // Its clients do not fit into a row, so writeTopicClients lists them.
 		one := r.Topics[0]
-		one.Groups, one.Writers, one.Readers = nil, nil, nil
+		one.Groups, one.Writers, one.Readers, one.IsOpen = nil, nil, nil, false
 		return topicTable(o, []topics.Topic{one})
 	}
 	return topicTable(o, r.Topics)
@@ -85,6 +85,9 @@ func topicTrafficNotes(r *topics.Report, isApproximate bool) []string {
 	return NonEmpty(measured, leftOut)
 }
 
+// whyOpen ends a sentence about who can use a topic without any ACL.
+const whyOpen = "because no ACL protects it, unless " + state.AllowEveryoneConfig + " is false"
+
 // foldClients limits the writers, the readers and the groups in the description of one topic.
 const foldClients = 40
 
@@ -92,6 +95,9 @@ const foldClients = 40
 func writeTopicClients(t *layout.Writer, topic topics.Topic) {
 	var facts []layout.Fact
 	list := func(principals []string) string {
+		if topic.IsOpen {
+			return "everybody, " + whyOpen
+		}
 		return cmp.Or(phrase.Fold(principals, t.ShownCount(len(principals), foldClients), quoteIfNeeded), "none in the ACLs")
 	}
 	if topic.Writers != nil {
@@ -187,7 +193,7 @@ func writeTopicDetails(t *layout.Writer, d *topics.Details) {
 }
 
 // topicTable returns a table with a row for each topic, and leaves out empty columns. Principals that can use
-// every listed topic appear once in the returned notes, instead of in each row. If the table is too wide, the
+// every listed topic come last in each row, and the returned notes name them. If the table is too wide, the
 // Optional column with the highest number is hidden first.
 func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []string) {
 	type row = topics.Topic
@@ -226,21 +232,25 @@ func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []
 		}
 		add(c,
 			func(r row) bool { return principalsOf(r) != nil },
-			func(r row) any { return principalsCell(o, principalsOf(r), common) })
+			func(r row) any { return principalsCell(o, r, principalsOf(r), common) })
 	}
 	addPrincipals(layout.Left("writers").Optional(7), "write", func(r row) []string { return r.Writers })
 	addPrincipals(layout.Left("readers").Optional(8), "read", func(r row) []string { return r.Readers })
+	if slices.ContainsFunc(list, func(r row) bool { return r.IsOpen }) {
+		notes = append(notes,
+			"Everybody can use a topic that no ACL protects, unless "+state.AllowEveryoneConfig+" is false.")
+	}
 	return t, notes
 }
 
-// principalsCell lists the principals of one topic. It leaves out the common ones, which are named below the table.
-func principalsCell(o layout.Options, principals, common []string) string {
+// principalsCell lists the writers or the readers of one topic. The common ones come last, and so are folded first.
+func principalsCell(o layout.Options, t topics.Topic, principals, common []string) string {
+	if t.IsOpen {
+		return "everybody"
+	}
 	// Clone and DeleteFunc keep a nil list nil, and an empty list empty. cellOf needs that difference.
 	others := slices.DeleteFunc(slices.Clone(principals), func(p string) bool { return slices.Contains(common, p) })
-	if len(others) == 0 && len(common) > 0 {
-		return "see below"
-	}
-	return cellOf(o, others, func(p string) string { return strings.TrimPrefix(p, "User:") })
+	return cellOf(o, append(others, common...), func(p string) string { return strings.TrimPrefix(p, "User:") })
 }
 
 // commonPrincipals returns the principals that all topics have in common. For a single topic, the result is empty.
