@@ -83,7 +83,7 @@ func (g closing) addClosers(h *plans.Hold, uses []findings.OpenUse, code diag.Co
 		for _, acl := range g.acls.After.On(same[0]) {
 			if !isHeld[acl] {
 				isHeld[acl] = true
-				h.Add(plans.ACLKey(acl), fmt.Sprintf("%s is the first ACL of %s, and %s", acl, same[0].Describe(), effect))
+				h.Add(plans.ACLKey(acl), fmt.Sprintf("it is the first ACL of %s, and %s", same[0].Describe(), effect))
 			}
 		}
 	}
@@ -100,7 +100,14 @@ func (g closing) awaitBlocks(uses, open []findings.OpenUse) plans.Hold {
 	h := plans.Hold{Until: plans.UntilEdit}
 	g.addClosers(&h, uses, plans.FirstACL, locksOutClients,
 		"If it is true, these clients work without an ACL, and would have no grant: "+describeUses(uses)+".")
-	h.Why.Remedies = []diag.Remedy{blocksFor(g.withNeighbors(uses, open)), g.consent(uses)}
+	var hosts []string
+	for _, u := range uses {
+		hosts = append(hosts, u.DeniedHosts(g.acls.After)...)
+	}
+	if hosts != nil {
+		h.Why.Detail += " Members run on " + phrase.List("%s", lists.SortedUnique(hosts)) + ", which the grants leave out."
+	}
+	h.Why.Remedies = []diag.Remedy{g.blocksFor(g.withNeighbors(uses, open)), g.consent(uses)}
 	return h
 }
 
@@ -157,56 +164,5 @@ func (g closing) consent(uses []findings.OpenUse) diag.Remedy {
 	}
 	remedy := diag.Remedy{Purpose: "If the setting is false, or the clients may stop"}
 	remedy.Declare, remedy.Notes = blockToIgnore(g.config, plans.FirstACL, topics)
-	return remedy
-}
-
-// withNeighbors adds the uses that the grants for the given ones would lock out in turn. For example, a group's grant
-// closes that group, which can read another topic.
-func (g closing) withNeighbors(uses, open []findings.OpenUse) []findings.Use {
-	byResource := map[state.Resource][]findings.Use{}
-	for _, u := range open {
-		for _, r := range u.Open {
-			if u.Missing == nil {
-				byResource[r] = append(byResource[r], u.Use)
-			}
-		}
-	}
-	all := lists.Map(uses, func(u findings.OpenUse) findings.Use { return u.Use })
-	isListed := lists.Set(all)
-	for i := 0; i < len(all); i++ {
-		for _, r := range all[i].Resources() {
-			for _, u := range byResource[r] {
-				if !isListed[u] && len(u.Grantees(g.acls.After)) == 0 {
-					isListed[u], all = true, append(all, u)
-				}
-			}
-			delete(byResource, r)
-		}
-	}
-	return all
-}
-
-// blocksFor returns a principal block for the producers, and one for each group. Their labels are invalid on purpose:
-// a grant to a placeholder would end the wait, and lock the clients out.
-func blocksFor(uses []findings.Use) diag.Remedy {
-	const maxBlocks = 20
-	var blocks []string
-	for _, ofGroup := range lists.GroupBy(uses, func(u findings.Use) string { return u.Group }) {
-		topics := hclList(lists.Map(ofGroup, func(u findings.Use) string { return u.Topic }))
-		if group := ofGroup[0].Group; group == "" {
-			blocks = append(blocks, fmt.Sprintf("principal \"PRODUCER\" {\n  writes = %s\n}", topics))
-		} else {
-			blocks = append(blocks, fmt.Sprintf("principal \"CONSUMER\" {\n  reads  = %s\n  groups = %s\n}",
-				topics, hclList([]string{group})))
-		}
-	}
-	remedy := diag.Remedy{
-		Purpose: `With the clients' principals as labels, such as "User:app"`,
-		Declare: strings.Join(blocks[:min(len(blocks), maxBlocks)], "\n"),
-	}
-	if len(blocks) > maxBlocks {
-		remedy.Notes = []string{fmt.Sprintf("%d more are missing. `ballast topics -json` lists each topic's clients.",
-			len(blocks)-maxBlocks)}
-	}
 	return remedy
 }

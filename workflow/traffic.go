@@ -3,6 +3,7 @@ package workflow
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"ballast/apply"
 	"ballast/config/diag"
 	"ballast/config/units"
+	"ballast/planner/findings"
 	"ballast/state"
 	"ballast/state/kafka"
 )
@@ -263,8 +265,20 @@ func (m measuredCluster) Snapshot(ctx context.Context) (*state.Snapshot, error) 
 	if err == nil {
 		m.AddVoters(ctx, snap)
 		m.ws.addClassicGroups(ctx, m.ws.declarations(), snap)
+		m.addBrokersACLs(ctx, snap)
 		m.ws.noteJournalHealth(snap)
 		m.ws.noteEmptyBrokers(snap)
 	}
 	return snap, err
+}
+
+// addBrokersACLs reads the ACLs if the brokers can need some. Only a warning depends on them, so it does without them
+// if they are denied, or if they would make a report wait for a broker that does not respond.
+func (m measuredCluster) addBrokersACLs(ctx context.Context, snap *state.Snapshot) {
+	isSilent := func(u state.Unread) bool { return u.Address != "" }
+	if findings.BrokersMayNeedACLs(snap) && !slices.ContainsFunc(snap.UnexpectedUnread(), isSilent) {
+		if access, err := m.Access(ctx); err == nil && access.Unreadable == "" {
+			snap.Access = access
+		}
+	}
 }

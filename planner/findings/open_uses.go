@@ -23,6 +23,8 @@ type OpenUse struct {
 	Open []state.Resource
 	// Missing is set if the use is only possible. It has a sentence for each fact that would decide that.
 	Missing []string
+	// Hosts has the addresses of the group's running members, as far as they are known.
+	Hosts []string
 }
 
 // ClosedBy returns the resources that the clients can no longer use without a grant, once there are these ACLs.
@@ -31,7 +33,34 @@ func (u OpenUse) ClosedBy(acls *state.Authorizer) []state.Resource {
 }
 
 // Grantees returns the principals whose ACLs fit the use best. It returns none if the ACLs let nobody continue it.
-func (u Use) Grantees(acls *state.Authorizer) []string {
+func (u OpenUse) Grantees(acls *state.Authorizer) []string {
+	if len(u.DeniedHosts(acls)) > 0 {
+		return nil
+	}
+	return u.granteesOnAnyHost(acls)
+}
+
+// DeniedHosts returns those of the Hosts that the grants for the use leave out. It returns none without such grants.
+func (u OpenUse) DeniedHosts(acls *state.Authorizer) []string {
+	grantees := u.granteesOnAnyHost(acls)
+	return lists.Filter(u.Hosts, func(host string) bool {
+		return len(grantees) > 0 && !slices.ContainsFunc(grantees, func(principal string) bool {
+			return worksFrom(host, rulesFor(acls, principal, u.Resources()), principal, u.Operation())
+		})
+	})
+}
+
+func (u Use) granteesOnAnyHost(acls *state.Authorizer) []string {
+	switch group := GroupResource(u.Group); {
+	case u.IsOfBrokers() && len(u.deniedBrokers(acls)) > 0:
+		return nil
+	case u.IsOfBrokers():
+		return BrokerPrincipals(acls)
+	case u.IsOfStreams() && acls.Protects(group): // An administrator's grant on the topic does not help the application.
+		return lists.Filter(likelyPrincipals(acls, state.OpRead, []state.Resource{group}), func(principal string) bool {
+			return hasPermission(acls, principal, u.Need, u.Resources()...)
+		})
+	}
 	return likelyPrincipals(acls, u.Operation(), u.Resources())
 }
 
@@ -50,47 +79,78 @@ func OpenUses(d *config.Desired, live *state.Snapshot, p *plans.Plan) (uses []Op
 	if !slices.ContainsFunc(grants, func(acl state.ACL) bool { return !acls.Protects(acl.Resource) }) {
 		return nil
 	}
-	add := func(u Use, missing []string) {
-		isShut := func(r state.Resource) bool {
-			return r.Name != state.Wildcard && acls.Protects(r) && len(acls.On(r).Principals(u.Operation())) == 0
-		}
-		resources := u.Resources()
-		if u.Group == state.Wildcard { // The loop below covers the groups.
-			resources = resources[:1]
-		}
+	for _, u := range possibleUses(liveCluster(d, live), p, grants) {
 		// If a resource is shut already, these clients are super users, or have stopped.
-		if open := lists.Filter(resources, isOpen); len(open) > 0 && !slices.ContainsFunc(resources, isShut) {
-			uses = append(uses, OpenUse{u, open, missing})
+		if u.Open = lists.Filter(u.knownResources(), isOpen); len(u.Open) > 0 && !u.isShutOut(acls) {
+			uses = append(uses, u)
 		}
 	}
+	return uses
+}
+
+// knownResources leaves out a topic or a group that is unknown. Another use stands for it.
+func (u Use) knownResources() []state.Resource {
+	switch resources := u.Resources(); state.Wildcard {
+	case u.Topic:
+		return resources[1:]
+	case u.Group:
+		return resources[:1]
+	default:
+		return resources
+	}
+}
+
+// isShutOut reports whether a resource that the clients need has ACLs, and none of them allows the use.
+func (u Use) isShutOut(acls *state.Authorizer) bool {
+	isShut := func(r state.Resource, op state.Operation) bool {
+		return r.Name != state.Wildcard && acls.Protects(r) && len(acls.On(r).Principals(op)) == 0
+	}
+	return u.IsOfStreams() && isShut(GroupResource(u.Group), state.OpRead) ||
+		slices.ContainsFunc(u.knownResources(), func(r state.Resource) bool { return isShut(r, u.Operation()) })
+}
+
+// possibleUses returns the uses that a cluster has or may have, still without Open and Hosts.
+func possibleUses(c *cluster, p *plans.Plan, grants []state.ACL) (uses []OpenUse) {
 	isSkipped := map[string]bool{p.Journal.Topic: true}
 	for _, change := range p.Changes {
 		isSkipped[change.Topic] = change.Action == plans.Delete || isSkipped[change.Topic]
 	}
-	c := liveCluster(d, live)
+	brokersHaveACLs := len(BrokerPrincipals(state.NewAuthorizer(slices.Concat(c.live.ACLs(), grants)))) > 0
+	ofStreams := streamsUses(c.live)
 	var whyGroupsAreUnknown []string
-	for i := range live.Topics {
-		t := &live.Topics[i]
-		if isSkipped[t.Name] {
-			continue
-		}
-		for _, u := range seenUses(t) {
-			add(u, nil)
-		}
-		ofWrites, ofGroups := c.whyUsesAreUnknown(t)
-		if ofWrites != nil {
-			add(Use{Topic: t.Name}, ofWrites)
-		}
-		if ofGroups != nil {
-			add(Use{Topic: t.Name, Group: state.Wildcard}, ofGroups)
-			whyGroupsAreUnknown = ofGroups
+	for i := range c.live.Topics {
+		if t := &c.live.Topics[i]; !isSkipped[t.Name] {
+			uses = append(uses, c.usesOf(t, ofStreams[t.Name], brokersHaveACLs)...)
+			if last := len(uses) - 1; last >= 0 && uses[last].Group == state.Wildcard {
+				whyGroupsAreUnknown = uses[last].Missing
+			}
 		}
 	}
-	for _, group := range possibleGroups(live, grants) {
-		if whyGroupsAreUnknown != nil && isOpen(group) && group.Name != p.Journal.Topic {
-			use := Use{Topic: state.Wildcard, Group: group.Name}
-			uses = append(uses, OpenUse{use, []state.Resource{group}, whyGroupsAreUnknown})
+	for _, group := range possibleGroups(c.live, grants) {
+		if whyGroupsAreUnknown != nil && group.Name != p.Journal.Topic {
+			uses = append(uses, OpenUse{Use: Use{Topic: state.Wildcard, Group: group.Name}, Missing: whyGroupsAreUnknown})
 		}
+	}
+	return uses
+}
+
+// usesOf returns the uses of one topic. That of unknown groups comes last. The argument ofStreams is empty, unless this
+// is an internal topic of Kafka Streams.
+func (c *cluster) usesOf(t *state.Topic, ofStreams []Use, brokersHaveACLs bool) []OpenUse {
+	certain := seenUses(t)
+	ofWrites, ofGroups := c.whyUsesAreUnknown(t)
+	if len(ofStreams) > 0 { // The application is the producer.
+		certain, ofWrites = append(lists.Filter(certain, func(u Use) bool { return u.Group != "" }), ofStreams...), nil
+	}
+	if brokersHaveACLs {
+		certain = append(certain, brokerUses(t)...)
+	}
+	uses := lists.Map(certain, func(u Use) OpenUse { return OpenUse{Use: u} })
+	if ofWrites != nil {
+		uses = append(uses, OpenUse{Use: Use{Topic: t.Name}, Missing: ofWrites})
+	}
+	if ofGroups != nil {
+		uses = append(uses, OpenUse{Use: Use{Topic: t.Name, Group: state.Wildcard}, Missing: ofGroups})
 	}
 	return uses
 }
@@ -113,9 +173,7 @@ func (c *cluster) whyUsesAreUnknown(t *state.Topic) (ofWrites, ofGroups []string
 
 // possibleGroups returns the groups that exist. If they could not be listed, it adds those that the grants name.
 func possibleGroups(live *state.Snapshot, grants []state.ACL) []state.Resource {
-	groups := lists.Map(live.Access.Groups, func(name string) state.Resource {
-		return state.Resource{Kind: state.OnGroup, Name: name}
-	})
+	groups := lists.Map(live.Access.Groups, GroupResource)
 	for _, acl := range grants {
 		if acl.Kind == state.OnGroup && live.IsUnread(state.PartGroups) {
 			groups = append(groups, acl.Resource)

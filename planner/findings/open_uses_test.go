@@ -56,3 +56,22 @@ func TestOpenUsesAreThoseThatAFirstACLCanStop(t *testing.T) {
 		})
 	}
 }
+
+func TestAGrantMustCoverTheHostsOfRunningMembers(t *testing.T) {
+	use := findings.OpenUse{Use: findings.Use{Topic: "fares", Group: "g"}, Hosts: []string{"192.0.2.1", "192.0.2.9"}}
+	for host, denied := range map[string][]string{
+		"*":            nil,
+		"192.0.2.0/24": nil,
+		"192.0.2.1":    {"192.0.2.9"},
+		"198.51.100.1": {"192.0.2.1", "192.0.2.9"},
+	} {
+		t.Run(host, func(t *testing.T) {
+			onGroup := acl("User:a", state.OpRead, "g")
+			onGroup.Kind = state.OnGroup
+			acls := state.NewAuthorizer([]state.ACL{onGroup, from(host, acl("User:a", state.OpRead, "fares"))})
+			assert.Equal(t, denied, use.DeniedHosts(acls))
+			assert.Equal(t, denied == nil, len(use.Grantees(acls)) > 0)
+			assert.NotEmpty(t, findings.OpenUse{Use: use.Use}.Grantees(acls), "any grant counts if no host is known")
+		})
+	}
+}

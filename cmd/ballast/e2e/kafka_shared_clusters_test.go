@@ -36,6 +36,7 @@ func TestAnOpenClusterOnRealKafka(t *testing.T) {
 	})
 	s.put("ca.pem", string(a.pem))
 	s.run("a revocation", aRevocationOpensNothing)
+	s.run("Kafka Streams", aStreamsApplicationLivesOnThePrintedBlocks)
 	s.run("the guide to CI", theGuideToCILocksNoClientOut)
 }
 

@@ -1,0 +1,114 @@
+package e2e
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ballast/state"
+	"ballast/state/sandbox"
+	"ballast/test/given"
+)
+
+const keepsJournal = `
+principal "User:ANONYMOUS" {
+  reads  = ["ballast-journal"]
+  writes = ["ballast-journal"]
+  groups = ["ballast-journal"]
+}
+`
+
+var monitorsTopics = ruleOf("monitor", "allow", "Describe", "topic:*") + keepsJournal
+
+// printedBlocks returns the principal blocks that release a first ACL, with a principal for each placeholder.
+func printedBlocks(t *testing.T, printed string) string {
+	blocks, _ := printedRemedy(`With the clients' principals as labels, such as "User:app"`, outcome{out: printed})
+	require.NotEmpty(t, blocks, printed)
+	blocks = strings.ReplaceAll(blocks, `"STREAMS_APPLICATION"`, `"User:scorer"`)
+	return regexp.MustCompile(`principal "([A-Z]+)"`).ReplaceAllString(blocks, `principal "User:$1"`) + "\n"
+}
+
+// withIdleTopics is like withOpenClients, and adds topics without any traffic.
+func withIdleTopics(names ...string) func(*sandbox.Options) {
+	return func(o *sandbox.Options) {
+		for _, name := range names {
+			withTopic(name, given.On(1, 2, 3))(o)
+		}
+		withOpenClients(o)
+	}
+}
+
+func TestAStreamsApplicationGetsItsInternalTopics(t *testing.T) {
+	t.Parallel()
+	const changelog, repartition = "ship-counts-changelog", "ship-counts-repartition"
+	for owns, topics := range map[string][]string{
+		`["ship-*"]`: {changelog, repartition},
+		`["ship-counts-changelog", "ship-counts-repartition"]`: {changelog, repartition, "ship-secrets"},
+	} {
+		onRemote(t, scene{before: withIdleTopics(topics...), hcl: monitorsTopics}, func(r *remote) {
+			o := r.expect(exitPartWay, "apply -auto-approve -target principal.*",
+				"owns = "+owns, `transactional_ids = ["ship-*"]`)
+			r.declareIn("", printedBlocks(t, o.out+o.errOut))
+			r.expect(exitDone, "apply -auto-approve -target principal.*", `All on topic "ship-`)
+		})
+	}
+}
+
+func TestAnAdministratorsGrantDoesNotReleaseAStreamsApplication(t *testing.T) {
+	t.Parallel()
+	hcl := ruleOf("admin", "allow", "All", "topic:*") + keepsJournal + shopWritesA + shippingReadsA
+	onRemote(t, scene{before: withIdleTopics("ship-counts-changelog"), hcl: hcl}, func(r *remote) {
+		r.expect(exitPartWay, "apply -auto-approve -target principal.*", `Kafka Streams application "ship"`)
+	})
+}
+
+func TestAFirstACLWaitsForTheGrantsOfTheBrokers(t *testing.T) {
+	t.Parallel()
+	cluster := func(o *sandbox.Options) {
+		withIdleTopics("__remote_log_metadata", "dlq.jobs")(o)
+		given.WithOverrides(*o.Snapshot.Topic("dlq.jobs"), state.TakesDeadLettersConfig, "true")
+		o.Snapshot.Access.ACLs = []state.ACL{onCluster("User:kafka", state.OpClusterAction)}
+	}
+	const keeps = "principal \"User:kafka\" {\nallow {\nresources = [\"cluster\"]\noperations = [\"ClusterAction\"]\n}\n}\n"
+	onRemote(t, scene{before: cluster, hcl: monitorsTopics + keeps + shopWritesA + shippingReadsA}, func(r *remote) {
+		o := r.expect(exitPartWay, "apply -auto-approve -target principal.*",
+			`the brokers on topics "__remote_log_metadata", "dlq.jobs"`, `reads = ["__remote_log_metadata"]`)
+		r.declareIn("", printedBlocks(t, o.out+o.errOut))
+		r.expect(exitDone, "apply -auto-approve -target principal.*")
+	})
+}
+
+func TestBrokersWithACLsNeedWriteOnADeadLetterTopic(t *testing.T) {
+	t.Parallel()
+	const lacksWrite = `Topic "dlq.jobs" does not allow Write to the brokers' principal "User:kafka"`
+	cluster := func(o *sandbox.Options) { given.WithACLs(o.Snapshot, onCluster("User:kafka", state.OpClusterAction)) }
+	queue := groupWith(queueName, fromEarliest, deadLettersTo("dlq.jobs")) + deadLetterTopic("dlq.jobs")
+	onRemote(t, scene{before: cluster, hcl: queue}, func(r *remote) {
+		r.expect(exitDone, "apply -auto-approve", lacksWrite)
+		r.expect(exitDone, "status -full", lacksWrite)
+		r.declareIn("", `principal "User:kafka" { writes = ["dlq.jobs"] }`+"\n"+
+			ruleOf("kafka", "allow", "ClusterAction", "cluster"))
+		assert.NotContains(t, unwrapped(r.expect(exitDone, "apply -auto-approve").out), lacksWrite)
+		assert.NotContains(t, unwrapped(r.expect(exitDone, "status -full").out), lacksWrite)
+	})
+	onRemote(t, scene{hcl: queue}, func(r *remote) {
+		assert.NotContains(t, r.expect(exitDone, "plan").out, "brokers_lack_access", "super users need no ACLs")
+	})
+}
+
+func TestTopicsSaysThatEverybodyCanUseAnOpenTopic(t *testing.T) {
+	t.Parallel()
+	cluster := func(o *sandbox.Options) {
+		withOpenClients(o)
+		o.Snapshot.Access.ACLs = []state.ACL{readACL("User:etl", "orders")}
+	}
+	onRemote(t, scene{before: cluster}, func(r *remote) {
+		r.expect(exitDone, "topics -topic a", "Readers: everybody, because no ACL protects it")
+		r.expect(exitDone, "topics -topic orders", "Writers: none in the ACLs", "Readers: User:etl")
+		r.expect(exitDone, "topics", "ship everybody everybody", "- etl", "Everybody can use a topic that no ACL protects")
+		checkSchema(t, schemaOf(t, "topics"), "the list", r.expect(exitDone, "topics -json", `"open": true`).out)
+	})
+}
