@@ -31,14 +31,19 @@ func byTeam(changes []ValueChange) GroupsByTeam {
 }
 
 // JoinedBy returns those of the groups whose configs must precede the change's grants, because it lets a client join
-// them. Only groups of the same owner count, so that no team holds up another. The grants of a group's administrator do
-// not count either, because ballast itself may need them to set the configs.
+// them. Only groups of the same owner count, so that no team holds up another. Without AwaitsGroups, the grants of a
+// group's administrator do not count either, because ballast itself may need them to set the configs.
 func (groups GroupsByTeam) JoinedBy(c *AccessChange) []string {
 	names := groups[c.Team]
-	isAdministered := lists.Set(coveredGroups(names, c.Grants, state.OpDescribeConfigs, state.OpAlterConfigs, state.OpAll))
-	return lists.Filter(coveredGroups(names, c.Grants, state.OpRead), func(name string) bool {
-		return !isAdministered[name]
+	isAdministered := lists.Set(c.AdministeredGroups(names))
+	return lists.Filter(coveredGroups(names, c.Grants, state.OpRead, state.OpAll), func(name string) bool {
+		return c.AwaitsGroups || !isAdministered[name]
 	})
+}
+
+// AdministeredGroups returns those of the sorted groups whose configs the grants let the principal read or set.
+func (c *AccessChange) AdministeredGroups(names []string) []string {
+	return coveredGroups(names, c.Grants, state.OpDescribeConfigs, state.OpAlterConfigs, state.OpAll)
 }
 
 // coveredGroups returns those of the sorted names on which an ACL allows one of the operations. A name can be repeated.

@@ -173,7 +173,16 @@ func TestAFailedStepOfAGroupHoldsBackOnlyItsOwnersChanges(t *testing.T) {
 	assert.Contains(t, b.liveACLs(), joinsQueue)
 }
 
-func TestTheGrantOfAGroupsAdministratorNeverWaits(t *testing.T) {
+func TestAGrantOfAllWaitsForTheGroupsConfigs(t *testing.T) {
+	b := newQueues(t, nil)
+	worker := ruleOf("pay-worker", "allow", "All", "group:pay.workers")
+	b.mergePay(exitPartWay, "", groupWith(queueName, fromEarliest, refusedLock)+worker)
+	assert.Empty(t, b.liveACLs())
+	b.mergePay(exitDone, "", groupWith(queueName, fromEarliest)+worker)
+	assert.Equal(t, []string{`All on group "pay.workers"`}, b.liveACLs())
+}
+
+func TestTheGrantOfAnAdministratorDoesNotWaitForUnreadableConfigs(t *testing.T) {
 	b := newQueues(t, &state.ValueSet{Hidden: []string{queueName}})
 	hcl := groupWith(queueName, fromEarliest) + workerAccess
 	for _, operation := range []string{"DescribeConfigs", "AlterConfigs", "All"} {
