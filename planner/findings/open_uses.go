@@ -82,6 +82,7 @@ func OpenUses(d *config.Desired, live *state.Snapshot, p *plans.Plan) (uses []Op
 	for _, u := range possibleUses(liveCluster(d, live), p, grants) {
 		// If a resource is shut already, these clients are super users, or have stopped.
 		if u.Open = lists.Filter(u.knownResources(), isOpen); len(u.Open) > 0 && !u.isShutOut(acls) {
+			u.Hosts = live.MemberHosts[u.Group]
 			uses = append(uses, u)
 		}
 	}

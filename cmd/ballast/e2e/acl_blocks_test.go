@@ -7,10 +7,12 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/given"
+	"ballast/test/wait"
 )
 
 const keepsJournal = `
@@ -111,4 +113,23 @@ func TestTopicsSaysThatEverybodyCanUseAnOpenTopic(t *testing.T) {
 		r.expect(exitDone, "topics", "ship everybody everybody", "- etl", "Everybody can use a topic that no ACL protects")
 		checkSchema(t, schemaOf(t, "topics"), "the list", r.expect(exitDone, "topics -json", `"open": true`).out)
 	})
+}
+
+func TestAGrantForOtherHostsReleasesNoFirstACL(t *testing.T) {
+	b := newBranchWithOpenClients(t)
+	member, err := kgo.NewClient(kgo.SeedBrokers(b.box.Bootstrap()...), kgo.ConsumerGroup("ship"), kgo.ConsumeTopics("a"))
+	require.NoError(t, err)
+	defer member.Close()
+	wait.Until(t, "the member has joined", func() bool {
+		_, generation := member.GroupMetadata()
+		return generation > 0
+	})
+	from := func(host string) string {
+		return shopWritesA + blockWith(`principal "User:shipping"`, blockWith("allow",
+			`resources = ["topic:a", "group:ship"]`, `operations = ["Read"]`, `hosts = ["`+host+`"]`))
+	}
+	b.commit(from("192.0.2.7"))
+	assert.Contains(t, unwrapped(b.apply(exitPartWay, "")), "Members run on 127.0.0.1")
+	b.commit(from("127.0.0.1"))
+	b.apply(exitDone, "")
 }
