@@ -132,3 +132,11 @@ func TestThePermissionForSeveralUnreadTopicsIsGrantedOnAll(t *testing.T) {
 	assert.Contains(t, findings.WhyUnread(a), "orders")
 	assert.Contains(t, findings.WhyUnread(a, b), "--topic '*'")
 }
+
+func TestALoginWithIAMIsToldTheActionThatItLacks(t *testing.T) {
+	s := &state.Snapshot{Unread: []state.Unread{{What: state.PartGroupOffsets, Name: "g", Cause: state.CauseUnauthorized}}}
+	assert.Contains(t, findings.WhyUnread(s.UnexpectedUnread()...), "kafka-acls")
+	s.ByIAM = true
+	assert.Equal(t, `In the IAM policy, allow kafka-cluster:DescribeGroup on group "g".`,
+		findings.WhyUnread(s.UnexpectedUnread()...))
+}

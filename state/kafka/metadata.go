@@ -183,7 +183,7 @@ func (c *Client) topicsFrom(ctx context.Context, id state.BrokerID, topics []str
 // snapshotOf converts a Metadata response to a snapshot. It reuses a topic's known partitions if they are unchanged.
 // It removes the partitions from the response.
 func (c *Client) snapshotOf(m *kmsg.MetadataResponse, known map[string][]state.Partition) (*state.Snapshot, error) {
-	s := &state.Snapshot{ClusterID: orEmpty(m.ClusterID), MinISRCapped: new(c.capsMinISR())}
+	s := &state.Snapshot{ClusterID: orEmpty(m.ClusterID), MinISRCapped: new(c.capsMinISR()), ByIAM: c.usesIAM()}
 	s.SetFeatures(c.features())
 	s.NotOffered.Requests = c.missingRequests()
 	for i := range m.Brokers {

@@ -81,7 +81,7 @@ func Make(tool string, r *state.GroupsReading) *Report {
 	for i := range r.Groups {
 		g := &r.Groups[i]
 		if g.Err != nil {
-			report.Unread = append(report.Unread, state.NewUnread(state.PartGroupOffsets, g.Name, g.Err))
+			report.Unread = append(report.Unread, r.Cluster.WithLogin(state.NewUnread(state.PartGroupOffsets, g.Name, g.Err)))
 			report.Groups = append(report.Groups, Group{
 				Name: g.Name, Kind: g.Type, State: g.State, Topics: []string{}, Partial: true, Partitions: []Partition{},
 			})

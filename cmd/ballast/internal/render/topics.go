@@ -35,6 +35,9 @@ func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 			writeTopicClients(t, r.Topics[0])
 			writeTopicDetails(t, r.Topics[0].Details)
 		}
+		if r.ByIAM && r.Teams == nil {
+			tableNotes = append(tableNotes, "For clients that log in with IAM, only their IAM policies decide on access.")
+		}
 		sum := topics.Sum(r.Topics)
 		for _, note := range slices.Concat(tableNotes, topicTrafficNotes(r, sum.Approximate)) {
 			t.Wrapped("", note)
