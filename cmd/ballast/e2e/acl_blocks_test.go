@@ -7,7 +7,9 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
 	"ballast/state/sandbox"
@@ -132,4 +134,20 @@ func TestAGrantForOtherHostsReleasesNoFirstACL(t *testing.T) {
 	assert.Contains(t, unwrapped(b.apply(exitPartWay, "")), "Members run on 127.0.0.1")
 	b.commit(from("127.0.0.1"))
 	b.apply(exitDone, "")
+}
+
+func TestALagThatTheBrokersMayNotReadIsNotBlamedOnBallast(t *testing.T) {
+	t.Parallel()
+	queue := func(o *sandbox.Options) {
+		withOpenClients(o)
+		o.Snapshot.Topic("a").ShareGroups = []string{"ship"}
+	}
+	onRemote(t, scene{before: queue}, func(r *remote) {
+		r.InjectFault(sandbox.Fault{Key: kmsg.DescribeShareGroupOffsets.Int16(), Rewrite: func(resp kmsg.Response) {
+			topic := resp.(*kmsg.DescribeShareGroupOffsetsResponse).Groups[0].Topics[0]
+			topic.Partitions[0].ErrorCode = kerr.TopicAuthorizationFailed.Code
+		}})
+		o := r.expect(exitDone, "topics", `their own principal needs Describe on topic "a"`)
+		assert.NotContains(t, o.String(), "kafka-acls")
+	})
 }
