@@ -3,6 +3,7 @@ package planner_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -114,6 +115,10 @@ func TestWhatAPlanSaysOfAnEdit(t *testing.T) {
 		"larger mirrored records": {
 			configuring("busy", "max.message.bytes", "9MB"), mirrored, "mirror_changed", "on the target",
 		},
+		"unclean elections on a mirror": {configuring("east.busy", state.UncleanElection, "true"), func(s *state.Snapshot) {
+			s.Topics = append(s.Topics, topic("east.busy", given.On(1, 2, 3)), topic("east.checkpoints.internal", given.On(1, 2, 3)))
+			slices.SortFunc(s.Topics, func(a, b state.Topic) int { return strings.Compare(a.Name, b.Name) })
+		}, "mirror_changed", ""},
 		"larger records":           {configuring("busy", "max.message.bytes", "9MB"), nil, "mirror_changed", ""},
 		"smaller mirrored records": {configuring("busy", "max.message.bytes", "1kB"), mirrored, "mirror_changed", ""},
 		"old timestamps expire":    {byProducers, stampedByBrokers("60000"), "old_timestamps_expire", "allow_data_loss"},
