@@ -202,6 +202,10 @@ func TestADeletionSaysHowMuchIsDeleted(t *testing.T) {
 		allowsUnknown bool
 		want          string
 	}{
+		"a lost partition": {
+			state.Partition{Leader: state.NoLeader}, true,
+			"Deletes all records. A partition has no leader, so their amount is unknown.",
+		},
 		"a known size": {
 			state.Partition{Size: state.KnownSize(5 * gb)}, true, "Deletes all records (5.0 GB).",
 		},
