@@ -25,15 +25,20 @@
 //
 // Then add it to cmd/ballast/e2e/merge_attributes_test.go, which merges and reverts each attribute.
 //
-// These are the other main files:
+// The files belong to these subjects:
 //
-//	clusters.go          chooses one of several clusters
-//	identity.go          finds the same cluster in two Git commits of a configuration, by its id
-//	instances.go         evaluates name and for_each
-//	team_folders.go      reads the folders of teams
-//	defaults.go          reads the defaults blocks
-//	topic_checks.go      reports settings that contradict each other
-//	read.go, convert.go  have the tools with which every block is read
+//	loading       load.go, cache.go, digest.go; read.go and convert.go have the tools with which every block is read
+//	expressions   evaluate.go, variables.go, locals.go, instances.go, functions.go, function_limits.go, yaml.go,
+//	              misleading.go
+//	clusters      cluster.go, clusters.go, identity.go, hosted.go, own_login.go, secrets.go
+//	topics        topics.go, topic_configs.go, topic_checks.go, defaults.go, layers.go, consent.go
+//	brokers       blocks.go, which also reads journal, apply and unmanaged; log_dirs.go, sites.go, balance.go
+//	ACLs          principals.go, acl_rules.go, absent_principals.go, access.go
+//	plain values  plain_values.go, groups.go, logins.go
+//	teams         teams.go, team_folders.go
+//	policies      policy.go, policy_*.go; warnings.go reads ignore_warning
+//	reviews       review.go and unused_edits.go compare two versions of the files
+//	writing HCL   starter.go for `ballast init`, and remedy.go for the lines that errors print
 //
 // A configuration can come from anybody's pull request, so it is not trusted:
 //

@@ -1,25 +1,30 @@
 // Package planner compares a configuration with a snapshot of a cluster and makes a
 // plan. It has no clock, no randomness and no I/O: the same input gives the same plan.
 //
-// Read make.go first. It calls these stages, roughly in this order.
+// Read make.go first. It calls the stages, roughly in the order of these subjects. Begin with the first file of each.
 //
-//	scope.go        what the plan covers
-//	topic_model.go  what the plan can do with each topic; cluster_model.go and topology.go have the brokers
-//	validate.go     errors that depend on the cluster
-//	place.go        the brokers of each partition; package placement decides, with input from
-//	                placement_input.go, kept_racks.go, balance.go and disk_space.go
-//	access.go       which ACLs are granted and revoked; values.go does the same for quotas and broker defaults
-//	changes.go      how each topic changes (leaders.go, causes.go)
-//	takeover.go     which of ballast's running moves are replaced, and which leaders leave demoted brokers at once
-//	log_dirs.go     which log dir of a broker holds each replica; package logdirs decides
-//	hosted.go       replaces the stages about brokers if the cluster places replicas itself
-//	unmet.go        which declarations the plan leaves unfulfilled; guard_unmovable.go handles topics that cannot move
-//	verify.go       checks the result of the steps, which replay.go runs in memory
-//	summary.go      totals, and what the plan assumes; broker_table.go compares the brokers
-//	estimate.go     how long the moves take; space_checks.go fails a plan that does not fit on the disks
-//	move_needs.go   which moves are urgent, and which repairs do not fit
-//	findings.go     the warnings; package findings decides, with input from placement_facts.go
-//	policy_input.go the policies that the configuration declares
+//	scope          scope.go, setting_targets.go, scoped_model.go, scoped_keys.go
+//	models         topic_model.go, cluster_model.go, broker_model.go, broker_log_dirs.go, topology.go, configs.go,
+//	               journal.go, what_if.go
+//	errors         validate.go, unknown_names.go, refusals.go, infeasible.go, diagnostics.go
+//	placement      place.go, placement_input.go, rack_rules.go, kept_racks.go, vendor_placement.go, balance.go,
+//	               leaders.go; package placement decides
+//	outages        partition_waits.go, restarts.go, outage_rules.go, former_replicas.go, missing_rack.go,
+//	               repairs.go, first_stage.go
+//	disks          disk_space.go, log_dirs.go, space_checks.go, min_free.go; package logdirs chooses the log dirs
+//	topic changes  changes.go, causes.go, takeover.go, handovers.go, consent.go; hosted.go if the cluster places
+//	               replicas itself
+//	other changes  access.go and grant_order.go for ACLs, values.go for quotas and defaults, logins.go
+//	what is left   unmet.go
+//	safety check   verify.go, replay.go, replay_checks.go
+//	cost           summary.go, estimate.go, move_needs.go, binding_limit.go, broker_table.go, broker_usage.go,
+//	               failover.go
+//	warnings       findings.go, placement_facts.go; package findings decides
+//	policies       policy_input.go, and the other files policy_*.go
+//	guards         guards.go lists them, and each file guard_*.go has one reason why a change must wait
+//	holds          hold_dependents.go leaves held keys out, and hold_check.go checks that the plan lacks them
+//
+// Other commands ask single questions, with explain.go, eligible.go, released.go and unplaced.go.
 //
 // A broker is identified by its state.BrokerID, or by its index in topology.brokers, which is an int16.
 // Topics are sorted by name, and a partition's id is its index. The comments use these terms:
@@ -37,6 +42,6 @@
 //	demoted   a broker with leaders = false; a promoted one has leaders = true
 //	domain    a rack or a site; its bounds are the fewest and the most replicas that a partition can have there
 //
-// Package plans has the plan document and the order of its steps. Before a saved plan is
-// applied, declared.go compares it with the configuration, and policy_saved_plan.go with its policies.
+// Package plans has the plan document and the order of its steps. Before a saved plan is applied, declared.go compares
+// it with the configuration, policy_saved_plan.go with its policies, and hold_saved_plan.go asks the guards again.
 package planner

@@ -11,14 +11,17 @@
 // To use an embedded cluster, start one with [ballast/state/sandbox.Start], and put its addresses into
 // Options.Connect.Bootstrap.
 //
-// Read apply.go first. These are the main stages:
+// Read apply.go first. The files belong to these subjects:
 //
-//	load.go     reads the configuration
-//	observe.go  reads the cluster, or a snapshot file
-//	commits.go  chooses the commits that a review and a merge compare
-//	plan.go     makes a plan; review.go and merge.go do that for a pull request and its merge
-//	apply.go    checks a plan and carries it out
-//
-// import.go writes a cluster into the configuration. check.go, drift.go and read.go read the inputs of the
-// reports.
+//	every command     options.go, workspace.go; suggest.go and situation.go fit the commands that messages print
+//	configuration     load.go, validate.go, init.go, import.go
+//	connection        connect.go, connect_options.go, cluster.go, controller.go, barrier.go
+//	reading           observe.go, facts.go, traffic.go, disagreements.go
+//	journal           journal.go, journal_choice.go, holder.go, first_lock.go
+//	planning          plan.go, teams.go, refusals.go, earlier_runs.go
+//	applying          apply.go, apply_*.go, rehearsal.go, pause.go, elect.go
+//	reviews and jobs  review.go, merge.go; commits.go, rewritten.go and unapplied.go choose their commits
+//	comments          comments.go, delivery.go
+//	reports           read.go, check.go, drift.go, history.go
+//	consumer groups   groups.go, consumers.go, reset_*.go
 package workflow
