@@ -12,7 +12,8 @@ import (
 )
 
 // A plan that lacks disk space is refused as a whole. This file keeps that from stopping a repair in the same plan: the
-// changes that can wait are postponed, and the rest is planned again without them.
+// changes that can wait are postponed, and the rest is planned again without them. The same goes for copies that need
+// the space of a deletion which is held back.
 
 // postponement is what a plan leaves out so that its urgent copies can run. The zero value leaves out nothing.
 type postponement struct {
@@ -20,19 +21,23 @@ type postponement struct {
 	addresses []plans.Address
 	// refusal is the error about disk space that the plan gets if it leaves out nothing.
 	refusal diag.Diagnostic
+	// awaitsDeletion is true if the plan has no urgent repair, but holds back the deletion of a topic.
+	awaitsDeletion bool
 }
 
 // suggestPostponement returns what to leave out of a plan whose only error is a lack of disk space. It returns the
-// zero value for any other plan, and for a plan that has no urgent repair.
+// zero value for any other plan, and for a plan that has neither an urgent repair nor a held deletion.
 func suggestPostponement(c *clusterModel, topics []*topicModel, p *plans.Plan, sim *simulation) postponement {
 	errs := lists.Filter(p.Diagnostics, plans.StopsPlan)
 	if len(errs) != 1 || errs[0].Code != diskFull {
 		return postponement{}
 	}
-	if !hasUrgentRepair(c, topics, sim) {
+	isHeldDeletion := func(u plans.Unmet) bool { return u.Code == plans.UnrequestedLoss && u.Field == plans.FieldExists }
+	hasRepair := hasUrgentRepair(c, topics, sim)
+	if !hasRepair && !slices.ContainsFunc(p.Unmet, isHeldDeletion) {
 		return postponement{}
 	}
-	return postponement{addresses: addressesThatCanWait(c, p, sim), refusal: errs[0]}
+	return postponement{addresses: addressesThatCanWait(c, p, sim), refusal: errs[0], awaitsDeletion: !hasRepair}
 }
 
 // hasUrgentRepair reports whether a repair needs disk space now. The repair is either one of the plan's moves, or
@@ -152,8 +157,11 @@ func (w postponement) reportAndRestoreScope(p *plans.Plan, requested plans.Scope
 	}
 	p.Scope = requested
 	leftOut := phrase.List("%s", lists.Map(w.addresses, plans.Address.Describe))
-	h.Why = whyHeld("", "awaits_space", diag.Source{},
-		"The change of "+leftOut+" is left out, so that the repair can run",
+	summary := "The change of " + leftOut + " is left out, so that the repair can run"
+	if w.awaitsDeletion {
+		summary = "The change of " + leftOut + " needs the disk space of a topic that is not deleted yet"
+	}
+	h.Why = whyHeld("", "awaits_space", diag.Source{}, summary,
 		"Otherwise the plan would be refused: "+w.refusal.Summary+". "+w.refusal.Detail, w.refusal.Remedies...)
 	r.hold(p, h)
 }

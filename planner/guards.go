@@ -23,7 +23,7 @@ type guard func(c *clusterModel, p *plans.Plan, after *state.Snapshot) []plans.H
 // guards has every guard. Each needs a case in cmd/ballast/e2e/hold_cases_test.go.
 var guards = []guard{
 	lastACLs, uncleanDefault, prematureDefaults, prematureLowerMinISR, unreadyDeadLetterTopics, retiredDeadLetterTopics,
-	prematureGrants, firstACLs, oldPasswords, prematurePartitions,
+	prematureGrants, firstACLs, oldPasswords, prematurePartitions, unrequestedLosses,
 }
 
 // guardedAttempt plans until no guard holds back another key. All causes that one attempt shows share the next one.

@@ -90,6 +90,7 @@ topic "a" {
 				ws:      ws,
 				request: ApplyRequest{PlanFile: "plan.json"},
 			}
+			r.asksForLosses = true
 			expectRefusal(t, r.approve(t.Context(), snap), test.want)
 		})
 	}

@@ -6,6 +6,8 @@
 //
 //	applied, err := workflow.Apply(ctx, workflow.Options{Dir: "prod"}, workflow.ApplyRequest{Show: show, Confirm: ask})
 //
+// Such an approval covers a loss of records only if Options.Targets names it. To ask for other losses, set ConfirmLoss.
+//
 // To apply a plan that was reviewed earlier, save it with [ballast/planner/plans.Encode], and set PlanFile.
 //
 // To use an embedded cluster, start one with [ballast/state/sandbox.Start], and put its addresses into

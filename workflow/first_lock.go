@@ -45,7 +45,8 @@ func (r *applyRun) includeOffsetsTopic(ctx context.Context, before *state.Snapsh
 	}
 	r.ws.Options.Reporter.Notice(fmt.Sprintf("Kafka has created topic %q for the journal's lock.", offsetsTopic))
 	r.ws.Options.Reporter.Notice("A draining broker has replicas of it, so here is a new plan.")
-	return r.confirmNewPlan(ctx, planToApply(ctx, r.ws))
+	planned, planAgain := planToApply(ctx, r.ws, r.whyUnrequested(ctx))
+	return r.confirmNewPlan(ctx, planned, planAgain)
 }
 
 // lockMayCreateOffsetsTopic reports whether the run's lock is a consumer group in a cluster that lacks offsetsTopic.

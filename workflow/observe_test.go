@@ -97,11 +97,11 @@ topic "a" {
 	require.NoError(t, os.Mkdir(filepath.Join(ws.Options.Dir, journal.LocalDir), 0o755))
 	require.NoError(t,
 		os.WriteFile(filepath.Join(ws.Options.Dir, journal.LocalDir, "id.journal"), []byte("damaged\ndamaged\n"), 0o644))
-	// The journal can respond again by the time that the run starts, so the refusal must come before that.
-	_, err := Apply(t.Context(), ws.Options, ApplyRequest{AutoApprove: true, Execute: executeNothing})
-	refusal := diag.AsRefusal(err)
-	require.NotNil(t, refusal)
-	assert.EqualValues(t, "unattended_loss", refusal.Code)
+	// The journal can respond again by the time that the run starts, so the plan must lack the loss.
+	applied, err := Apply(t.Context(), ws.Options, ApplyRequest{AutoApprove: true, Execute: executeNothing})
+	require.NoError(t, err)
+	assert.Empty(t, applied.Plan.Losses())
+	assert.Len(t, applied.Plan.Holds, 1)
 }
 
 func TestAPlanNamesTheProgramThatHasMadeIt(t *testing.T) {

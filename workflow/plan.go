@@ -56,9 +56,9 @@ func (ws *workspace) nameCluster(planned *Planned) {
 }
 
 // planToApply is like Plan, but also leaves out a team whose changes apply would refuse, such as a deletion
-// without consent.
-func planToApply(ctx context.Context, ws *workspace) Planned {
-	forAllTeams, seen := planTargets(ctx, ws, extraReads{isForApply: true})
+// without consent. The function again plans once more from the same reading, after the answers of why have changed.
+func planToApply(ctx context.Context, ws *workspace, why plans.WhyUnrequested) (_ Planned, again func() Planned) {
+	forAllTeams, seen := planTargets(ctx, ws, extraReads{isForApply: true, whyUnrequested: why})
 	errorsOrRefusals := func(p *plans.Plan) []diag.Diagnostic {
 		if !p.CanApply() {
 			return errorsOf(p)
@@ -68,8 +68,8 @@ func planToApply(ctx context.Context, ws *workspace) Planned {
 		}
 		return refusalByApply(ctx, ws, seen.snapshot, p)
 	}
-	final := leaveOutTeams(ctx, seen, forAllTeams, errorsOrRefusals)
-	return seen.result(final)
+	finish := func(whole Planned) Planned { return seen.result(leaveOutTeams(ctx, seen, whole, errorsOrRefusals)) }
+	return finish(forAllTeams), func() Planned { return finish(seen.plan(ctx, forAllTeams.desired, plans.Scope{})) }
 }
 
 // Explain returns the reasons for the placement of one partition. It fails if the partition does not exist, or
@@ -110,6 +110,7 @@ func planTargets(ctx context.Context, ws *workspace, extra extraReads) (Planned,
 	if err != nil {
 		return Planned{Plan: unreadablePlan(options, err)}, seen
 	}
+	seen.whyUnrequested = extra.whyUnrequested
 	return seen.plan(ctx, d, plans.Scope{}), seen
 }
 
@@ -129,6 +130,9 @@ func unreadablePlan(options planner.Options, err error) *plans.Plan {
 func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans.Scope) Planned {
 	options := seen.options
 	options.Scope = scope
+	if seen.whyUnrequested != nil {
+		options.Scope.WhyUnrequested = seen.whyUnrequested
+	}
 	p := planner.Make(d, seen.snapshot, options)
 	if seen.facts != nil {
 		hasNewFacts := seen.facts.add(ctx, seen.snapshot, seen.facts.needsOf(d, seen.snapshot, p))

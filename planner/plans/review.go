@@ -7,6 +7,8 @@ type Review struct {
 	// Live is true if the review has read the cluster itself, and not a snapshot.
 	Live   bool                 `json:"live,omitempty"`
 	Blocks []config.BlockChange `json:"blocks,omitempty"`
+	// AsksForLosses is true if the plan has losses. It has only those that the pull request asks for.
+	AsksForLosses bool `json:"asks_for_losses,omitempty"`
 	// Keys begins with the changes that revoke access or delete records.
 	Keys []KeyChange `json:"keys,omitempty"`
 }

@@ -39,3 +39,10 @@ const (
 	// StakeUnknownPart means that a cut deletes an unknown part of what the topics hold. Records and Bytes are 0.
 	StakeUnknownPart StakeKind = "unknown_part"
 )
+
+// IsMeasured reports whether the stake says how many bytes can be deleted.
+func (s Stake) IsMeasured() bool { return s.Kind == StakeNone || s.Bytes > 0 && !s.IsWeakEstimate() }
+
+// IsWeakEstimate reports whether a cut by age can take over four times its estimate. The old records can be the large
+// ones, and the others can be due a day later.
+func (s Stake) IsWeakEstimate() bool { return s.Kind == StakeByAge && 4*s.Bytes < s.CurrentBytes }

@@ -29,6 +29,7 @@
 //	values.go        makes those decisions for quotas and broker defaults
 //	logins.go        keeps a merge from losing a password, or from leaving a user without one
 //	losses.go        keeps a merge from deleting a topic's records unless `plan -base` could show that loss
+//	losses_requested.go  decides which losses of records the merges have asked for
 //	adoption.go      keeps a new block from harming a topic or a quota that already exists
 //	waiting.go       makes changes wait for other changes, or for errors to be corrected
 //	corrected.go     reports the parts that have errors in every applied commit, and none in the head

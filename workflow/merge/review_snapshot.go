@@ -32,6 +32,7 @@ func (pr *PullRequest) CatchUp(makePlan Planner) *state.Snapshot {
 	if len(changes) == 0 {
 		return pr.Live
 	}
+	(&Merge{Live: pr.Live}).noteRequests(changes, applied, base)
 	p := planChanges(changes, applied, base, pr.Live, makePlan)
 	if p.Errored {
 		return pr.Live

@@ -138,20 +138,20 @@ func TestAnOldConsentUndoesAFixByHandOnlyOnPurpose(t *testing.T) {
 	b := newBranch(t, keeps("3d"))
 	b.setByHand("a", "retention.ms", ninetyDays)
 	for _, targets := range [][]string{nil, {"topic.a"}, {"topic.*:retention.ms"}, {"topic.a:*"}} {
-		b.apply(exitError, "no merged commit asks for that", targets...)
+		b.apply(exitPartWay, nobodyAsked, targets...)
 	}
 	b.setByHand("a", "retention.bytes", "1000000000")
 	b.apply(exitError, "retention.bytes is not as declared", "topic.a:retention.ms")
 	b.checkConfig("a", "retention.ms", ninetyDays)
 	b.apply(exitDone, "2 configs changed", "topic.a:retention.ms", "topic.a:retention.bytes")
 
-	// A pending change keeps its consent. A conflict does not, even in a saved plan.
+	// Nothing repeats a loss that a person has applied before its job, not even a saved plan.
 	b.commit(keeps("2d"))
-	b.apply(exitDone, "1 config changed")
+	b.apply(exitDone, "1 config changed", cutOfA)
 	b.setByHand("a", "retention.ms", ninetyDays)
-	b.apply(exitError, "somebody has restored since an earlier run")
+	b.apply(exitPartWay, wasRestored)
 	b.job(exitPartWay, "Conflict")
-	b.apply(exitError, "no merged commit asks for that")
+	b.apply(exitPartWay, nobodyAsked)
 	file := b.TempDir() + "/saved.plan"
 	b.ballast(exitDone, "", "plan", "-out", file)
 	code, _, _ := ballast("apply", "-auto-approve", "-config", b.dir, file)
@@ -169,31 +169,22 @@ func TestAnOldDeletionReachesANewTopicOnlyOnPurpose(t *testing.T) {
 		b.write("main.hcl", declared)
 	}
 	b.commit(absent)
-	b.apply(exitDone, "1 topic deleted") // The deletion is merged, and no job has applied it.
+	b.apply(exitDone, "1 topic deleted", "topic.a") // The deletion is merged, and no job has applied it.
 	b.job(exitDone, "")
 
 	createAgain(absent)
 	require.NoError(t, b.box.Fill("a", 0, 1000))
 	for _, targets := range [][]string{nil, {"topic.*"}} {
-		b.apply(exitError, "no merged commit asks for that", targets...)
+		b.apply(exitPartWay, nobodyAsked, targets...)
 	}
 	b.job(exitDone, "")
-	b.apply(exitError, "no merged commit asks for that")
+	b.apply(exitPartWay, nobodyAsked)
 	b.apply(exitDone, "1 topic deleted", "topic.a")
 
 	// A block that deletes only an empty topic loses no records.
 	b.merge(exitDone, "", `absent_topic "a" {}`)
 	createAgain(`absent_topic "a" {}`)
 	b.apply(exitDone, "1 topic deleted")
-}
-
-func TestARefusedLossSaysWhyTheMergesCannotBeChecked(t *testing.T) {
-	keeps := func(value string) string { return topicWith("a", retentionOf(value), "allow_data_loss = true") }
-	b := newBranch(t, keeps("3d"))
-	b.commit(keeps("2d"))
-	b.makeShallow()
-	b.apply(exitError, "cannot check whether a merged commit asks for that")
-	b.apply(exitError, "The cause: the checkout is too shallow")
 }
 
 func TestATargetCanNameOneBrokerDefault(t *testing.T) {
@@ -207,7 +198,7 @@ func TestATargetCanNameOneBrokerDefault(t *testing.T) {
 				"message.max.bytes" = "2MB"
 			}
 		}`)
-	b.apply(exitError, "no merged commit asks for that", "broker_defaults")
+	b.apply(exitPartWay, nobodyAsked, "broker_defaults")
 	b.apply(exitError, "log.retention.bytes is not as declared", "broker_defaults:log.retention.ms")
 	b.apply(exitDone, "2 broker defaults changed", "broker_defaults:log.retention.ms", "broker_defaults:log.retention.bytes")
 }
@@ -222,7 +213,7 @@ func TestALocalJournalDoesNotLoosenConsent(t *testing.T) {
 	b := newBranch(t, topicWith("a", retentionOf("3d"), "allow_data_loss = true"))
 	b.setByHand("a", "retention.ms", "7776000000")
 	local := []string{"apply", "-auto-approve", "-local-journal", t.TempDir()}
-	b.ballast(exitError, "This plan deletes records", local...)
+	b.ballast(exitPartWay, nobodyAsked, local...)
 	b.checkConfig("a", "retention.ms", "7776000000")
 	b.ballast(exitDone, "1 config changed", append(local, "-target", "topic.a:retention.ms")...)
 }
@@ -259,21 +250,21 @@ func TestAConsentIsSpentEvenBeforeItsJobHasRun(t *testing.T) {
 	const absent = `absent_topic "a" { max_bytes = "1GB" }`
 	b := newBranch(t, topicA)
 	b.commit(absent)
-	b.apply(exitDone, "1 topic deleted")
+	b.apply(exitDone, "1 topic deleted", "topic.a")
 	b.write("main.hcl", strings.Replace(topicC, `"c"`, `"a"`, 1))
 	b.apply(exitDone, "1 topic created")
 	b.write("main.hcl", absent)
-	b.apply(exitError, "no merged commit asks for that")
+	b.apply(exitPartWay, nobodyAsked)
 	b.job(exitPartWay, "deleted and created again")
 	b.job(exitDone, "deleted and created again")
 	require.NotNil(t, b.box.Snapshot().Topic("a"))
 }
 
-func TestARefusedLossPrintsTheTargetsThatRequestIt(t *testing.T) {
+func TestAHeldLossPrintsTheTargetsThatRequestIt(t *testing.T) {
 	const cut = `config = { "retention.ms" = "1d", "retention.bytes" = "1GB" }`
 	b := newBranch(t, topicWith("a", withConsent)+topicB)
 	b.write("main.hcl", topicWith("a", cut, withConsent)+topicWith("b", cut, withConsent))
-	out := b.ballast(exitError, "no merged commit asks for that",
+	out := b.ballast(exitPartWay, nobodyAsked,
 		"apply", "-auto-approve", "-max-duration", "1h", "-target", "topic.a")
 	_, command := printedRemedy("To delete the records", outcome{out: out})
 	require.Contains(t, command,
@@ -281,27 +272,6 @@ func TestARefusedLossPrintsTheTargetsThatRequestIt(t *testing.T) {
 	assert.NotContains(t, unwrapped(out), "by hand")
 	b.apply(exitDone, "2 configs changed", "topic.a", "topic.a:retention.bytes", "topic.a:retention.ms")
 	require.NotContains(t, command, "topic.b")
-}
-
-func TestANewConsentNeedsOnlyTheNameOfItsTopic(t *testing.T) {
-	b := newBranch(t, topicA)
-	b.write("main.hcl", topicWith("a", retentionOf("1d")))
-	assert.NotContains(t, b.apply(exitError, consentTo("1d"), "topic.a"), "Then run")
-	b.write("main.hcl", purgeOf("1d"))
-	b.apply(exitError, "no merged commit asks for that")
-	b.apply(exitError, "no merged commit asks for that", "topic.*")
-	b.ballast(exitError, "hides the merges", "apply", "-auto-approve", "-target", "topic.a", "-local-journal", t.TempDir())
-	b.apply(exitDone, "1 config changed", "topic.a")
-
-	b.restoreA()
-	b.apply(exitError, wasRestored, "topic.a")
-}
-
-func TestANewConsentOverwritesNoConflict(t *testing.T) {
-	b := newBranch(t, topicA)
-	b.commit(purgeOf("1d"))
-	b.restoreA()
-	b.apply(exitError, "no merged commit asks for that", "topic.a")
 }
 
 func TestTheRefusalOfAMissingConsentHasTheCommandThatWorks(t *testing.T) {

@@ -14,14 +14,15 @@ import (
 
 func TestTheConsentToADefaultPolicyNamesTheLowestLimit(t *testing.T) {
 	b := newSiteWithoutJobs(t)
-	b.applyFiles(exitDone, "", defaultsWith(`"log.cleanup.policy" = "compact"`, withConsent))
+	request := askingFor("broker_defaults:log.cleanup.policy")
+	b.applyFiles(exitDone, "", defaultsWith(`"log.cleanup.policy" = "compact"`, withConsent), request...)
 	b.setByHand("a", state.RetentionMs, anHour)
 	deletes := func(limit string) string {
 		return defaultsWith(`"log.cleanup.policy" = "delete"`,
 			`allow_data_loss = { "log.cleanup.policy" = "delete", "log.retention.ms" = "`+limit+`" }`)
 	}
 	b.applyFiles(exitError, `"log.retention.ms" = "1h"`, deletes("7d"))
-	b.applyFiles(exitDone, "", deletes("1h"))
+	b.applyFiles(exitDone, "", deletes("1h"), request...)
 }
 
 func TestOldBrokersAreGuardedWhileTheyAreDownOrUpgraded(t *testing.T) {

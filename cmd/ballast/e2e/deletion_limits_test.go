@@ -34,7 +34,7 @@ func TestADeletionFirstResetsTheLimitsThatKeepLess(t *testing.T) {
 			b := newSiteWithoutJobs(t)
 			b.setByHand("a", state.RetentionMs, retention)
 			b.box.ForgetRequests()
-			b.applyFiles(exitDone, "", aIsAbsent)
+			b.applyFiles(exitDone, "", aIsAbsent, "-target", "topic.a")
 			assert.Equal(t, want, b.resetConfigs())
 		})
 	}
@@ -44,7 +44,7 @@ func TestARefusedResetStopsNoDeletion(t *testing.T) {
 	b := newSiteWithoutJobs(t)
 	b.setByHand("a", state.RetentionMs, anHour)
 	b.box.InjectFault(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Code: kerr.TopicAuthorizationFailed.Code})
-	b.applyFiles(exitDone, "", aIsAbsent)
+	b.applyFiles(exitDone, "", aIsAbsent, "-target", "topic.a")
 	assert.Nil(t, b.box.Snapshot().Topic("a"))
 }
 
@@ -52,7 +52,7 @@ func TestARefusedDeletionPutsTheLimitsBack(t *testing.T) {
 	b := newSiteWithoutJobs(t)
 	b.setByHand("a", state.RetentionMs, anHour)
 	b.box.InjectFault(sandbox.Fault{Key: kmsg.DeleteTopics.Int16(), Code: kerr.PolicyViolation.Code})
-	b.applyFiles(exitPartWay, "", aIsAbsent)
+	b.applyFiles(exitPartWay, "", aIsAbsent, "-target", "topic.a")
 	require.NotEmpty(t, b.resetConfigs())
 	b.checkConfig("a", state.RetentionMs, anHour)
 }

@@ -151,6 +151,17 @@ var holdCases = []holdCase{
 		changes: []string{`broker_defaults "min.insync.replicas"`, `topic "t" "min.insync.replicas"`}, ends: "*",
 	},
 	{
+		guard: "unrequestedLosses", until: plans.UntilOperator, plainPlanShowsChange: true,
+		base: inOrders(consentTo("1h")), change: inOrders(retentionOf("1h")),
+		purpose: "To delete the records", changes: []string{`topic "orders" "retention.ms"`}, ends: plans.ConsentUsed,
+	},
+	{
+		guard: "unrequestedLosses", until: plans.UntilOperator, plainPlanShowsChange: true,
+		cluster: edits(withConfig("orders", state.RetentionMs, thirtyDays)),
+		base:    inOrders(retentionOf("30d") + "\n" + consentTo("7d")), change: inOrders("config = null"),
+		purpose: "To keep the records", in: ordersBlock, wrap: "config = { %s }",
+	},
+	{
 		guard: "unreadyDeadLetterTopics", until: plans.UntilOperator, base: deadLetterTopic("dlq.jobs"),
 		change: groupWith("workers", deadLettersTo("dlq.jobs")), targets: "-target group.workers",
 		purpose: "To apply that first", changes: []string{`topic "dlq.jobs"`, "group workers"},

@@ -36,6 +36,8 @@ type holdCase struct {
 	isUrgent bool
 	// onlyRunSeesIt is true if no plan or review can know of the hold.
 	onlyRunSeesIt bool
+	// plainPlanShowsChange is true if a plan without -base shows the change itself, for which apply would prompt.
+	plainPlanShowsChange bool
 	// endsInOutage is true if the change is urgent, and waits for nothing, while any replica is out of sync.
 	endsInOutage bool
 
@@ -105,7 +107,7 @@ func TestEveryWayOutEndsItsWait(t *testing.T) {
 		}
 		play("by hand", func(r *remote) { c.playByHand(r, false) })
 		play("through a review and a job", c.playInCI)
-		if c.purpose != "" && !c.endsInOutage {
+		if c.purpose != "" && !c.endsInOutage && !c.plainPlanShowsChange {
 			play("while the journal is down", func(r *remote) { c.playByHand(r, true) })
 		}
 	}
@@ -195,6 +197,9 @@ func (c holdCase) flagsIn(r *remote) string {
 func (c holdCase) expectHold(r *remote, line string) (held []plans.Key) {
 	if c.onlyRunSeesIt {
 		return []plans.Key{plans.ValueKey(state.LoginOf("User:app"), "SCRAM-SHA-512")}
+	}
+	if c.plainPlanShowsChange && !strings.Contains(line, "-base") {
+		return []plans.Key{plans.ConfigKey("orders", state.RetentionMs)}
 	}
 	var p struct {
 		Holds []plans.Hold `json:"held_changes"`

@@ -3,6 +3,7 @@ package e2e
 import (
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -29,7 +30,7 @@ func TestADrainHoldsUpNothingOnRealKafka(t *testing.T) {
 	})}
 	s.spaceIsFreedDuringADrain()
 	s.configure(`broker "2" { drain = false }` + "\n" + aIsAbsent + `absent_topic "c" { max_bytes = "1GB" }`)
-	s.show("apply", "-auto-approve")
+	s.show(strings.Fields(applyAskingFor("topic.a", "topic.c"))...)
 	s.aFailedLogDirHoldsOnlyItsOwnCopy()
 }
 
@@ -51,7 +52,7 @@ topic "a" {
   config          = { "retention.ms" = "1s" }
   allow_data_loss = { "retention.ms" = "1s" }
 }`)
-	cmd, out := s.background("apply", "-auto-approve", "-throttle", "1MB/s")
+	cmd, out := s.background(strings.Fields(applyAskingFor(cutOfA, "topic.b") + " -throttle 1MB/s")...)
 	now := s.untilSnapshot("the records of two topics are gone", func(now *state.Snapshot) bool {
 		return now.Topic("b") == nil && now.Topic("a").Size() == state.KnownSize(0)
 	})

@@ -91,7 +91,11 @@ func TestStakesOnRealKafka(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "snapshot.json")
 	s.ballast(exitDone, "snapshot", "-out", file)
 	live, saved := stakes(), stakes("-snapshot", file)
-	s.ballast(exitDone, "apply", "-auto-approve")
+	cuts := []string{"topic.large:retention.bytes"}
+	for name := range logs {
+		cuts = append(cuts, "topic."+name+":retention.ms")
+	}
+	s.ballast(exitDone, append([]string{"apply", "-auto-approve"}, askingFor(cuts...)...)...)
 
 	deletedFrom := func(topic string) int64 {
 		offsets, err := kadm.NewClient(client).ListStartOffsets(t.Context(), topic)

@@ -43,7 +43,7 @@ func unseenGroupsHoldADeletion(t *testing.T, s *story) {
 	s.put("main.hcl", localCluster+`absent_topic "archive" { max_bytes = "1GB" }`+onlyUnused("[]"))
 
 	s.awaitPlan(exitError, `ballast cannot read the offsets of group "secret"`)
-	s.ballast(exitError, "apply", "-auto-approve")
+	s.ballast(exitError, "apply", "-auto-approve", "-target", "topic.archive")
 	_, err = admin.DeleteACLs(t.Context(), denial)
 	require.NoError(t, err)
 	s.awaitPlan(exitDone, "archive")
@@ -52,10 +52,10 @@ func unseenGroupsHoldADeletion(t *testing.T, s *story) {
 	require.NoError(t, s.kafka.Pause(3))
 	defer s.kafka.Resume(3)
 	s.awaitPlan(exitError, "a partition of __consumer_offsets is offline")
-	s.ballast(exitError, "apply", "-auto-approve")
+	s.ballast(exitError, "apply", "-auto-approve", "-target", "topic.archive")
 	require.NoError(t, s.kafka.Resume(3))
 	s.awaitPlan(exitDone, "archive")
-	assert.Contains(t, s.ballast(exitDone, "apply", "-auto-approve"), "1 topic deleted")
+	assert.Contains(t, s.ballast(exitDone, "apply", "-auto-approve", "-target", "topic.archive"), "1 topic deleted")
 }
 
 // awaitPlan repeats a plan until it has an exit code and says something.

@@ -127,11 +127,11 @@ func (s *story) aUsedConsentLosesNoRecord(b *branch) {
 	b.git("checkout", "--", ".")
 	s.writeOldRecords("audit")
 
-	require.ErrorContains(s, b.confirm(), "To keep the records")
+	require.Contains(s, b.answer(typingDelete, exitPartWay, audit("1h")), wasRestored)
 	b.ballast(exitError, "-target "+target, "apply", b.savePlan(), "-config")
 	readsBack(s.T, s.kafka.Bootstrap(), "audit", ledgerRecords)
 
-	require.NoError(s, b.confirm(target))
+	b.answer(typingYes, exitDone, audit("1h"), target)
 	wait.Until(s, "the records are deleted", func() bool { return s.bytesOnDisk("audit", 1) == 0 })
 }
 

@@ -290,9 +290,10 @@ func (c attributeCase) play(t *testing.T) {
 	if c.fault != nil {
 		require.NoError(b, c.fault(b.box))
 	}
-	base := b.commit(c.before)
+	b.commit(c.before)
+	b.job(exitDone, "", "-since", "HEAD")
 	b.commit(c.after)
-	p := b.reviewAndApply(c.field, "-since", base)
+	p := b.reviewAndApply(c.field)
 	assert.Equal(t, c.writesNothing, p.Empty())
 	b.commit(c.before)
 	if c.irreversible != "" {
@@ -304,13 +305,13 @@ func (c attributeCase) play(t *testing.T) {
 
 // reviewAndApply checks that the review of the last commit lists a field, and that its job leaves nothing to do. It
 // returns the review.
-func (b *branch) reviewAndApply(field string, flags ...string) (p plans.Plan) {
+func (b *branch) reviewAndApply(field string) (p plans.Plan) {
 	b.Helper()
 	review := b.ballast(exitDone, "", "plan", "-json", "-base", "HEAD~1")
 	require.NoError(b, json.NewDecoder(strings.NewReader(review)).Decode(&p))
 	listed := lists.Map(p.ReviewedKeys(), func(k plans.KeyChange) string { return fieldOf(k.Address.Block(), k.Field) })
 	require.Contains(b, listed, field)
-	code, out := b.applyBesideOthers(append(flags, "-changed")...)
+	code, out := b.applyBesideOthers("-changed")
 	require.Equal(b, exitDone, code, out)
 	require.Empty(b, b.pendingInJournal())
 	b.ballast(exitDone, "No changes", "plan", "-detailed-exitcode")

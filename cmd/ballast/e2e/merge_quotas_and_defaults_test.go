@@ -130,7 +130,7 @@ func TestConsentToADefaultSparesTheTopicsThatDeclareAnOverride(t *testing.T) {
 	b.merge(exitPartWay, `would delete records of topic "a"`, keeps+defaultsWith(defaultOfOneDay, withConsent))
 	b.checkValue(defaultKey, "")
 	// The checker fails the test if apply writes the default before the override.
-	b.ballast(exitDone, "This plan deletes data", "apply", "-auto-approve")
+	b.apply(exitDone, "This plan deletes data", "*", defaultKey.Target())
 	b.checkValue(defaultKey, aDay)
 }
 
@@ -140,7 +140,7 @@ func TestADefaultIsCheckedAgainBeforeItIsWritten(t *testing.T) {
 	b.commit(defaultsWith(defaultOfOneDay, withConsent))
 	b.setByHand("b", state.RetentionMs, "999999999")
 	file := filepath.Join(t.TempDir(), "saved.plan")
-	b.ballast(exitDone, `in topic "a"`, "plan", "-out", file)
+	b.ballast(exitDone, `in topic "a"`, "plan", "-target", defaultKey.Target(), "-out", file)
 	refuses := func(says string) {
 		t.Helper()
 		code, _, errOut := ballast("apply", "-config", b.dir, file)

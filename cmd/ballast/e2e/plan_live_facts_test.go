@@ -291,7 +291,7 @@ func TestADeletionCountsRemoteRecords(t *testing.T) {
 				r.declareOnly(`absent_topic "jobs" { allow_remote = true }`)
 				r.expect(exitError, "plan", "will not be deleted", "max_bytes")
 				r.declareOnly(deleteJobs)
-				r.expect(exitDone, "apply -auto-approve", want, `"asleep" (3,890 records behind)`, "1 topic deleted")
+				r.expect(exitDone, applyAskingFor("topic.jobs"), want, `"asleep" (3,890 records behind)`, "1 topic deleted")
 			})
 		})
 	}
@@ -363,7 +363,7 @@ func TestTheSpaceOfADeletedTopicComesBackAfterAMinute(t *testing.T) {
 				min_insync_replicas = 2
 				replication_factor = 4
 			}`)
-		o := r.run("apply -auto-approve")
+		o := r.run(applyAskingFor("topic.jobs"))
 		assert.Equal(t, exitDone, o.code, "%s", o)
 		assert.GreaterOrEqual(t, o.took, time.Minute)
 		assert.Contains(t, o.out, "Warning: The log dir")

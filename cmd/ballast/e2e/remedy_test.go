@@ -39,6 +39,8 @@ type remedyCase struct {
 	in string
 	// labels has pairs of a placeholder in the lines, and what the user writes instead.
 	labels []string
+	// loss is the target that asks for the loss to which the lines consent, or "".
+	loss string
 	// byHand does what the message asks for besides the remedy, such as starting a broker.
 	byHand []remoteAction
 	// verify replaces command as the one that must succeed afterwards, without printing the remedy.
@@ -114,6 +116,8 @@ func (c remedyCase) play(r *remote, o *complication) (hasCommand bool) {
 		for _, line := range thenRun.Split(command, -1) {
 			r.followCommand(line, c.resetsDrift)
 		}
+	} else if c.loss != "" {
+		r.succeed(applyAskingFor(c.loss))
 	} else if !strings.Contains(c.command, " -what-if") {
 		r.succeed(applyAll + strings.Join(clusterFlag.FindAllString(c.command, 1), ""))
 	}

@@ -136,7 +136,7 @@ func TestNoDecisionDependsOnAStake(t *testing.T) {
 			return p.Digest
 		}
 		file, measured := filepath.Join(r.dir, "saved.plan"), digest()
-		r.expect(exitDone, "plan -out "+file)
+		r.expect(exitDone, "plan -target topic.jobs:retention.ms -out "+file)
 
 		r.InjectFault(sandbox.Fault{Key: kmsg.ListOffsets.Int16(), Code: kerr.KafkaStorageError.Code, Only: func(req kmsg.Request) bool {
 			since := req.(*kmsg.ListOffsetsRequest).Topics[0].Partitions[0].Timestamp

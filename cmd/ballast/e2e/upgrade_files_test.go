@@ -24,6 +24,7 @@ import (
 	"ballast/state/sandbox"
 	"ballast/test/slow"
 	"ballast/test/wait"
+	"ballast/workflow"
 )
 
 // For each kind of step, testdata/kinds has files that an earlier build has written:
@@ -48,14 +49,34 @@ func TestOldFilesKeepWorking(t *testing.T) {
 			}
 		}
 		_, bootstrap := k.start("cluster.json")
-		k.run(exitDone, "apply", "-bootstrap", bootstrap, "-config", k.dir, plan)
+		k.applySaved(bootstrap, plan)
 		k.run(exitDone, "plan", "-detailed-exitcode", "-bootstrap", bootstrap, k.dir)
 
 		box, bootstrap := k.start(string(k.kind) + ".json")
 		k.put(kindsJournal, read(file+".journal"))
-		k.run(exitDone, "apply", "-auto-approve", "-bootstrap", bootstrap, k.dir)
+		args := []string{"apply", "-auto-approve", "-bootstrap", bootstrap, k.dir}
+		if k.deletesRecords() {
+			args = append(args, askingFor(k.key.Target())...)
+		}
+		k.run(exitDone, args...)
 		(&machine{T: k.T, dir: k.dir, box: box}).checkNothingLeft()
 	})
+}
+
+func (k *kindTest) deletesRecords() bool { return len(k.plan().Losses()) > 0 }
+
+// applySaved applies a saved plan, and types delete if it prompts for that.
+func (k *kindTest) applySaved(bootstrap, plan string) {
+	if !k.deletesRecords() {
+		k.run(exitDone, "apply", "-bootstrap", bootstrap, "-config", k.dir, plan)
+		return
+	}
+	o := workflow.Options{Dir: k.dir, Connect: workflow.ConnectFlags{Bootstrap: []string{bootstrap}}}
+	applied, err := workflow.Apply(k.Context(), o, workflow.ApplyRequest{
+		PlanFile: plan, ConfirmLoss: func(workflow.LossQuestion) (bool, error) { return true, nil },
+	})
+	require.NoError(k, err)
+	require.EqualValues(k, exitDone, applied.Exit)
 }
 
 // planOfThisRevision returns the name of the plan that this build must apply.
