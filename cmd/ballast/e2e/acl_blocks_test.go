@@ -151,3 +151,13 @@ func TestALagThatTheBrokersMayNotReadIsNotBlamedOnBallast(t *testing.T) {
 		assert.NotContains(t, o.String(), "kafka-acls")
 	})
 }
+
+func TestTheUsersOfCIGetEachCauseOfALockoutOnce(t *testing.T) {
+	t.Parallel()
+	onRemote(t, scene{before: withOpenClients, hcl: fileOfTheGuideToCI("ballast-users.hcl")}, func(r *remote) {
+		said := unwrapped(r.expect(exitError, "plan", "2 errors").String())
+		assert.Equal(t, 1, strings.Count(said, "This plan can lock the brokers out"))
+		assert.Equal(t, 2, strings.Count(said, "allow_cluster_lockout = true"), "each block needs its consent")
+		assert.Equal(t, 1, strings.Count(said, "To keep its access to the journal"))
+	})
+}
