@@ -70,6 +70,7 @@ func TestHistorySaysWhoChangedWhichSetting(t *testing.T) {
 	b.git("commit", "-qam", "Unreviewed")
 	b.apply(exitDone, "", "topic.a")
 	all := b.ballast(exitDone, "The history goes back to", "history")
+	assert.Equal(t, 2, strings.Count(all, "login:   User:ANONYMOUS"))
 	assert.Contains(t, all, `~ topic "a": segment.ms  7 days -> 2 hours`)
 	assert.Contains(t, all, `~ topic "a": segment.ms  2 hours -> 3 hours`)
 	assert.Contains(t, all, `+ topic "c"`)
