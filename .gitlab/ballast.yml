@@ -40,6 +40,10 @@ spec:
       description: For the manual job, the addresses to apply without a review.
       default: ""
       regex: ^[\w.*?%:=@/,'+ -]*$ # nothing that the shell expands between double quotes
+    ignore-pause:
+      description: For the manual job, whether to copy despite a pause or a closed window. With targets, only for those.
+      default: "false"
+      options: ["false", "true"]
     duration:
       description: For the pause job, for how long.
       default: 4h
@@ -164,10 +168,14 @@ manual:
   environment: $CLUSTER-manual
   interruptible: true
   script:
-    - targets="$[[ inputs.targets ]]" since='$[[ inputs.since ]]'
+    - targets="$[[ inputs.targets ]]" since='$[[ inputs.since ]]' ignore='$[[ inputs.ignore-pause ]]'
     - set -- ${passwords:+"-scram-passwords=$passwords"} -lock-timeout 5m
-    - if [ -n "$targets" ]; then ballast apply -auto-approve "-target=$targets" "$@" -report .ballast-out/targets.md; fi
-    - ballast apply -changed ${since:+-since "$since"} -comment "$@"
+    - |
+      if [ -n "$targets" ]; then
+        ballast apply -auto-approve "-target=$targets" "-ignore-pause=$ignore" "$@" -report .ballast-out/targets.md
+        ignore=false
+      fi
+    - ballast apply -changed ${since:+-since "$since"} "-ignore-pause=$ignore" -comment "$@"
 
 # Takes the snapshot for reviews, and warns if the cluster differs from its configuration.
 drift:

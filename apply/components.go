@@ -27,6 +27,11 @@ type components struct {
 func newComponents(s *session.Session, o Options) components {
 	spec := step.NewSpec(s, o.Plan, o.Throttle)
 	spec.Declared = cmp.Or(o.Declared, spec.Declared)
+	if o.IgnorePause || o.IgnoreWindow {
+		spec.Limits.Windows = nil
+	} else if declared := spec.Declared.Apply.Windows; len(declared) > 0 {
+		spec.Limits.Windows = declared // They can be newer than a saved plan.
+	}
 	s.Poll = session.NewPoller(s.View, o.Plan, o.Foresee)
 	h := health.New(s, spec)
 	return components{

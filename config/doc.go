@@ -32,7 +32,8 @@
 //	              misleading.go
 //	clusters      cluster.go, clusters.go, identity.go, hosted.go, own_login.go, secrets.go
 //	topics        topics.go, topic_configs.go, topic_checks.go, defaults.go, layers.go, consent.go
-//	brokers       blocks.go, which also reads journal, apply and unmanaged; log_dirs.go, sites.go, balance.go
+//	brokers       blocks.go, which also reads journal, apply and unmanaged; log_dirs.go, sites.go, balance.go,
+//	              windows.go
 //	ACLs          principals.go, acl_rules.go, absent_principals.go, access.go
 //	plain values  plain_values.go, groups.go, logins.go
 //	teams         teams.go, team_folders.go

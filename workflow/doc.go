@@ -20,7 +20,7 @@
 //	connection        connect.go, connect_options.go, cluster.go, controller.go, barrier.go
 //	reading           observe.go, facts.go, traffic.go, disagreements.go
 //	journal           journal.go, journal_choice.go, holder.go, first_lock.go
-//	planning          plan.go, teams.go, refusals.go, earlier_runs.go
+//	planning          plan.go, teams.go, refusals.go, earlier_runs.go, windows.go
 //	applying          apply.go, apply_*.go, rehearsal.go, pause.go, elect.go
 //	reviews and jobs  review.go, merge.go; commits.go, rewritten.go and unapplied.go choose their commits
 //	comments          comments.go, delivery.go

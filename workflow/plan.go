@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"ballast/apply"
 	"ballast/config"
@@ -41,7 +42,9 @@ func Plan(ctx context.Context, o Options) (result Planned) {
 	defer ws.nameCluster(&result)
 	forAllTeams, seen := planTargets(ctx, ws, extraReads{})
 	final := leaveOutTeams(ctx, seen, forAllTeams, errorsOf)
-	return seen.result(final)
+	result = seen.result(final)
+	noteWindow(result, time.Now())
+	return result
 }
 
 // nameCluster adds the cluster's label to a plan that failed early, so that its title still names the cluster. That is

@@ -50,6 +50,14 @@ const NoBroker state.BrokerID = -1
 // PauseGate is the gate of the tasks that `ballast pause` holds back.
 const PauseGate = "pause"
 
+// WindowGate is the gate of the tasks that wait for a window. Its Blocker.Until is when the next one opens.
+const WindowGate = "window"
+
+// DescribeWindowWait is the reason of a task or a change that waits for the window which opens at the given time.
+func DescribeWindowWait(opens time.Time) string {
+	return "copies wait for the next window, which opens on " + phrase.LocalTime(opens)
+}
+
 // MinISRChangeGate is the gate of a write of min.insync.replicas that would stop producers, or put records at risk.
 const MinISRChangeGate = "min_isr_change"
 

@@ -11,6 +11,7 @@ import (
 )
 
 // This file relates copies to the work that they serve: the unfinished plans, and the merged changes that are pending.
+// It also keeps the times of the last copies.
 
 // unfinishedPlans returns the result of latestPlans, unless these plans have ended.
 func (s *State) unfinishedPlans() []*plans.Plan {
@@ -128,4 +129,24 @@ func (s *State) CancelChanges(partitions []state.TopicPartition, reason string) 
 		}
 	}
 	return records
+}
+
+// CopyTimes says when a run last started a copy, and when one last saw a copy end. They show whether a window was used.
+type CopyTimes struct {
+	Started time.Time `json:"started,omitzero"`
+	Ended   time.Time `json:"ended,omitzero"`
+}
+
+func (c *CopyTimes) add(r Record) {
+	hasCopies := func(moves []plans.Move, dirMoves []plans.LogDirMove) bool {
+		copies := func(m plans.Move) bool { return state.CountWithout(m.After, m.Before) > 0 }
+		return len(dirMoves) > 0 || slices.ContainsFunc(moves, copies)
+	}
+	startsMoves := r.Write != nil && (r.Write.Op == opReassign || r.Write.Op == Op(plans.MoveLogDir))
+	if startsMoves && hasCopies(r.Write.Moves, r.Write.LogDirMoves) {
+		c.Started = r.At
+	}
+	if hasCopies(r.Moves, r.LogDirMoves) {
+		c.Ended = r.At
+	}
 }

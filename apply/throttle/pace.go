@@ -104,6 +104,7 @@ var awaitedAtGate = map[string]string{
 	"topic_still":      "a running move",
 	"under_replicated": "replicas to catch up",
 	"unknown":          "brokers to respond",
+	"window":           "the next window",
 	"writable":         "a new plan",
 }
 

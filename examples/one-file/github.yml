@@ -7,6 +7,7 @@ on:
     inputs:
       targets: { description: "To undo drift: the targets from its report" }
       since: { description: "Only if a job asks for -since: the last commit that was applied" }
+      ignore-pause: { type: boolean, description: "Copy despite a pause or a window. With targets: only those" }
 permissions: { contents: read, pull-requests: write }
 
 jobs:
@@ -17,8 +18,7 @@ jobs:
     concurrency: kafka-check-${{ github.ref }}
     env: { KAFKA_USER: ballast-reader, KAFKA_PASSWORD: "${{ secrets.KAFKA_READER_PASSWORD }}" }
     steps:
-      - name: Check out
-        uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: { fetch-depth: 0, persist-credentials: false }
       - name: Review the pull request
         if: github.event.pull_request.state == 'open'
@@ -43,12 +43,12 @@ jobs:
       - env: { PASSWORDS: "${{ secrets.SCRAM_PASSWORDS }}" } # Optional. Only this step has them in a variable.
         run: umask 077 && printf %s "$PASSWORDS" > "$RUNNER_TEMP/passwords.json"
       - if: inputs.targets != '' # Undoes drift. With exec, ballast gets the signal if the job is cancelled.
-        env: { TARGETS: "${{ inputs.targets }}" }
-        run: exec ballast apply -auto-approve "-target=$TARGETS" -lock-timeout 5m
+        env: { TARGETS: "${{ inputs.targets }}", NOW: "${{ inputs.ignore-pause }}" }
+        run: exec ballast apply -auto-approve "-target=$TARGETS" "-ignore-pause=${NOW:-false}" -lock-timeout 5m
           -scram-passwords "$RUNNER_TEMP/passwords.json" kafka
       - if: ${{ !cancelled() && steps.checkout.outcome == 'success' }} # A wrong target must not stop a drain.
-        env: { GITHUB_TOKEN: "${{ github.token }}", SINCE: "${{ inputs.since }}" }
-        run: exec ballast apply -changed ${SINCE:+"-since=$SINCE"} -comment -lock-timeout 5m
-          -scram-passwords "$RUNNER_TEMP/passwords.json" kafka
-      - if: always()
-        run: rm -f "$RUNNER_TEMP/passwords.json"
+        env: { GITHUB_TOKEN: "${{ github.token }}", SINCE: "${{ inputs.since }}",
+          NOW: "${{ inputs.targets == '' && inputs.ignore-pause }}" }
+        run: exec ballast apply -changed ${SINCE:+"-since=$SINCE"} "-ignore-pause=${NOW:-false}" -comment
+          -lock-timeout 5m -scram-passwords "$RUNNER_TEMP/passwords.json" kafka
+      - { if: always(), run: 'rm -f "$RUNNER_TEMP/passwords.json"' }

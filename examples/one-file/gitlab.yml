@@ -2,6 +2,7 @@ spec:
   inputs:
     targets: { default: "", regex: '^[\w.*?%:=@/,''+ -]*$', description: "To undo drift: the targets from its report" }
     since: { default: "", regex: '^[\w~^]*$', description: "Only if a job asks for -since: the last applied commit" }
+    ignore-pause: { default: "false", options: ["false", "true"], description: "Copy despite a pause or a window" }
 ---
 workflow: { auto_cancel: { on_new_commit: interruptible } }
 variables: { GIT_DEPTH: "0", KAFKA_USER: ballast-reader, KAFKA_PASSWORD: $KAFKA_READER_PASSWORD }
@@ -29,7 +30,8 @@ undo: # Undoes drift. GitLab interrupts a job only for a new commit, so the shor
     - job=$BASHPID; (while kill -0 $$ && kill -0 $job; do sleep 1; done; kill $job) > /dev/null 2>&1 &
   script:
     - ballast pause -for 1ms -lock-timeout 5m kafka
-    - exec ballast apply -auto-approve "-target=$TARGETS" "$@" -lock-timeout 5m kafka
+    - exec ballast apply -auto-approve "-target=$TARGETS" "-ignore-pause=$[[ inputs.ignore-pause ]]" "$@"
+      -lock-timeout 5m kafka
 
 apply: # Applies what was merged, and retries pending changes.
   rules: [{ if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH, when: always }]
@@ -39,6 +41,7 @@ apply: # Applies what was merged, and retries pending changes.
   environment: *writer
   before_script: *passwords
   script: # Nothing runs after `exec`, so put your own lines before it.
+    - if [ -z "$[[ inputs.targets ]]" ]; then set -- "$@" "-ignore-pause=$[[ inputs.ignore-pause ]]"; fi
     - exec ballast apply -changed ${SINCE:+-since "$SINCE"} -comment "$@" -lock-timeout 5m kafka
 
 drift: # Fails if the cluster differs from its configuration.

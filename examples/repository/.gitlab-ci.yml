@@ -16,6 +16,10 @@ spec:
     since:
       description: For the manual jobs, the last commit that was applied. Only if a job asks for it
       default: ""
+    ignore-pause:
+      description: For the manual jobs, copy despite a pause or a closed window. With targets, this covers only those
+      default: "false"
+      options: ["false", "true"]
 ---
 include:
   - project: OWNER/ballast
@@ -30,3 +34,4 @@ include:
       reason: $[[ inputs.reason ]]
       targets: $[[ inputs.targets ]]
       since: $[[ inputs.since ]]
+      ignore-pause: $[[ inputs.ignore-pause ]]

@@ -53,3 +53,8 @@ func Milliseconds(n int64) string {
 	}
 	return fmt.Sprint(n, " ms")
 }
+
+// LocalTime names a moment in its own zone, as in "Monday, 11 January, at 22:00 (Europe/Berlin)".
+func LocalTime(t time.Time) string {
+	return t.Format("Monday, 2 January, at 15:04") + " (" + t.Location().String() + ")"
+}

@@ -149,7 +149,7 @@ func (p *Plan) markWaiting() {
 		waits[why.Key()] = why.Waits
 	}
 	for i, d := range p.Diagnostics {
-		p.Diagnostics[i].Waits = len(waits) > 0 && waits[d.Key()]
+		p.Diagnostics[i].Waits = d.Code == WindowCode || (len(waits) > 0 && waits[d.Key()])
 	}
 }
 

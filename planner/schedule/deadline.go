@@ -8,9 +8,10 @@ import (
 
 // This file decides whether a move can end before the deadline of a run.
 
-// endsInTime reports whether a move can end before the deadline, if there is one.
+// endsInTime reports whether a move can end before the run's deadline and its own, if there are any.
 func (w *Window) endsInTime(m *Move) bool {
-	return w.SecondsLeft <= 0 || w.EndsWithin(m, w.SecondsLeft)
+	meets := func(secondsLeft float64) bool { return secondsLeft <= 0 || w.EndsWithin(m, secondsLeft) }
+	return meets(w.SecondsLeft) && meets(m.SecondsLeft)
 }
 
 // EndsWithin reports whether the brokers of a move can finish the move and their copies in flight within the given

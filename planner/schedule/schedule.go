@@ -34,6 +34,8 @@ type Move struct {
 	NewLeader bool
 	// Disks makes a simulated move wait for disk space. It is nil if none of its brokers is short of space.
 	Disks *logdirs.Move
+	// SecondsLeft is like Window.SecondsLeft, for a deadline that only this move has.
+	SecondsLeft float64
 	Need
 }
 

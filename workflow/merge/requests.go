@@ -57,6 +57,11 @@ func (r Result) IsFinal() bool { return len(r.Open)+len(r.Running) == 0 }
 // IsUnfinished reports whether a change of the request is open, or was given up.
 func (r Result) IsUnfinished() bool { return !r.IsFinal() || r.GivenUp != "" }
 
+// WaitsOnlyForWindow reports whether the request has open changes, and all that they need is a job in a window.
+func (r Result) WaitsOnlyForWindow() bool {
+	return len(r.Open) > 0 && r.GivenUp == "" && lists.All(r.Open, func(n Note) bool { return n.AwaitsWindow })
+}
+
 // IsEmpty reports whether the request asks nothing of the cluster.
 func (r Result) IsEmpty() bool { return len(r.Changed) == 0 && r.LeftOut == "" && !r.IsUnfinished() }
 

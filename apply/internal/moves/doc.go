@@ -4,10 +4,11 @@
 //
 //	queue.go      holds the moves in the order in which they start
 //	pause.go      holds back tasks during a pause; slow.go slows the running copies
+//	              (quiet_hours.go holds back copies outside of the windows of the apply block)
 //	meter.go      measures how far the copies have come; copied.go sums their bytes by broker
 //	stall.go      detects moves that stand still, or that copy more slowly than producers write
 //	traffic.go    measures how fast producers write to the moving partitions
-//	speeds.go     measures how fast brokers copy, for -max-duration
+//	speeds.go     measures how fast brokers copy, for -max-duration and windows
 //	window.go     chooses which moves start now
 //	throttles.go  requests the rate limits that package throttle computes
 //	              (earlier_rates.go handles the rates of copies that an earlier run has started)

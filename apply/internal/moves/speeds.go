@@ -10,7 +10,7 @@ import (
 )
 
 // This file measures how fast brokers really copy. Slow links and the limit on the write delay can keep them
-// far below the throttle. With -max-duration, a copy starts only if it ends in time at the measured rate.
+// far below the throttle. With -max-duration or a window, a copy must end in time at the measured rate.
 
 // speedMemory is roughly the period over which a broker's rate is averaged.
 const speedMemory = 2 * time.Minute

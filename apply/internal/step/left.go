@@ -20,6 +20,8 @@ type Left struct {
 	Remedies   []diag.Remedy `json:"remedies,omitempty"`
 	// Blocker is what a postponed part has waited for, or nil. With several Partitions, it is that of the first.
 	Blocker *event.Blocker `json:"-"`
+	// AwaitsWindow is the result of Task.AwaitsWindow.
+	AwaitsWindow bool `json:"-"`
 }
 
 // Left describes the task as a part of the plan that was not carried out, with the reason if there is one.
@@ -31,6 +33,8 @@ func (t *Task) Left() Left {
 		Topic:    t.Topic,
 		Why:      t.whyLeft(),
 		Remedies: t.Remedies,
+
+		AwaitsWindow: t.AwaitsWindow(),
 	}
 	if t.Postponed && t.UnmetNeed == nil {
 		l.Blocker = t.Blocker

@@ -125,6 +125,14 @@ func (t *Task) Active() bool {
 	return true
 }
 
+// AwaitsWindow reports whether the task waits for a window, or needs a task that does.
+func (t *Task) AwaitsWindow() bool {
+	if t.UnmetNeed != nil {
+		return t.UnmetNeed.AwaitsWindow()
+	}
+	return t.Blocker != nil && t.Blocker.Gate == event.WindowGate
+}
+
 // awaitsProofOfEnd reports whether an Unrelated move seems to have ended, but the run is not yet sure of that.
 //
 // A run does not wait for such a move to copy its data. But suppose that somebody cancels the move. The run then notes

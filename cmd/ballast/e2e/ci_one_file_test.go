@@ -36,7 +36,8 @@ type oneFilePipeline struct {
 }
 
 func readOneFilePipeline(t *testing.T, j job) (p oneFilePipeline) {
-	interpolate(t, oneFileExamples+"gitlab.yml", map[string]string{"since": j.since, "targets": j.targets}, &p)
+	inputs := map[string]string{"since": j.since, "targets": j.targets, "ignore-pause": j.ignorePause}
+	interpolate(t, oneFileExamples+"gitlab.yml", inputs, &p)
 	return p
 }
 

@@ -54,7 +54,7 @@ type job struct {
 	schedule string
 
 	// These are the inputs of the jobs that a person starts.
-	targets, since, reason string
+	targets, since, reason, ignorePause string
 }
 
 // runner runs a job until it ends or ctx cancels it. It returns the output and the exit code.
@@ -156,7 +156,7 @@ func TestOnlyTheManualJobTakesUnreviewedInputs(t *testing.T) {
 			var w githubWorkflow
 			parseYAML(t, exampleWorkflows+name+".yml", &w)
 			for id, job := range w.Jobs {
-				takesInputs := regexp.MustCompile(`inputs\.(targets|since)`).MatchString(fmt.Sprint(job.Steps))
+				takesInputs := regexp.MustCompile(`inputs\.(targets|since|ignore-pause)`).MatchString(fmt.Sprint(job.Steps))
 				approval := w.Jobs[job.Needs].Environment
 				assert.Equal(t, strings.HasSuffix(approval, "-manual"), takesInputs, "job %s follows the environment %q",
 					id, approval)
@@ -234,8 +234,9 @@ func (f *forge) newGitHubJob(ctx context.Context, j job) (*githubJob, map[string
 	values := map[string]string{
 		"matrix.cluster": j.cluster, "inputs.cluster": j.cluster,
 		"inputs.targets": j.targets, "inputs.since": j.since, "inputs.reason": j.reason, "inputs.duration": "2h",
-		"inputs.command":     strings.Replace(j.name, "manual", "apply", 1),
-		"github.run_attempt": "1", "needs.approve.outputs.attempt": "1",
+		"inputs.ignore-pause": j.ignorePause,
+		"inputs.command":      strings.Replace(j.name, "manual", "apply", 1),
+		"github.run_attempt":  "1", "needs.approve.outputs.attempt": "1",
 		"github.sha": f.git("rev-parse", "main"), "github.token": forgetest.Token, "github.repository": "team/kafka",
 		"github.event.repository.default_branch": "main",
 		"github.event.merge_group.base_sha":      "", "secrets.PUSHGATEWAY": f.server.URL,
@@ -383,6 +384,9 @@ func (g *githubJob) expand(texts, values map[string]string) map[string]string {
 	expanded := map[string]string{}
 	for name, text := range texts {
 		expanded[name] = expression.ReplaceAllStringFunc(text, func(e string) string {
+			if strings.Contains(e, " && ") {
+				return fmt.Sprint(g.holds(e, values, 0))
+			}
 			return g.value(strings.Trim(e, "${} "), values)
 		})
 	}
@@ -455,7 +459,9 @@ func readPipeline(t *testing.T, inputs map[string]string) (jobs map[string]gitla
 
 // gitlab is the runner for GitLab CI. If a job is cancelled, its processes get the signal.
 func (f *forge) gitlab(ctx context.Context, j job) (string, int) {
-	jobs := readPipeline(f.T, map[string]string{"targets": j.targets, "since": j.since, "reason": j.reason})
+	jobs := readPipeline(f.T, map[string]string{
+		"targets": j.targets, "since": j.since, "reason": j.reason, "ignore-pause": j.ignorePause,
+	})
 	id := j.name
 	if id == "apply" {
 		id = cmp.Or(j.schedule, id)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -46,6 +47,8 @@ func (r *pageRunner) obey(words []string) error {
 		r.replacements = append(r.replacements, [2]string(args))
 	case name == "merge" && n == 2:
 		return r.merge(args[0], args[1])
+	case name == "window" && n == 2:
+		return r.shiftWindow(args[0], args[1])
 	case name == "stop" && n == 1:
 		return r.box.StopBroker(state.BrokerID(r.number(args[0])))
 	case name == "stall" && n == 2:
@@ -101,6 +104,19 @@ func (r *pageRunner) startCluster(file, address string) {
 	} else {
 		r.replacements = append(r.replacements, [2]string{address, r.box.Bootstrap()[0]})
 	}
+}
+
+// shiftWindow makes the window of a file, which must be in Berlin's zone, open at a time from now for eight hours.
+func (r *pageRunner) shiftWindow(file, opensIn string) error {
+	berlin, zoneErr := time.LoadLocation("Europe/Berlin")
+	delay, err := time.ParseDuration(opensIn)
+	if err = errors.Join(zoneErr, err); err != nil {
+		return err
+	}
+	opens := time.Now().Add(delay).In(berlin)
+	times := fmt.Sprintf("from = %q\nto = %q", opens.Format("15:04"), opens.Add(8*time.Hour).Format("15:04"))
+	text := regexp.MustCompile(`from += ".*"\s+to += ".*"`).ReplaceAllString(read(filepath.Join(r.dir, file)), times)
+	return os.WriteFile(filepath.Join(r.dir, file), []byte(text), 0o644)
 }
 
 // merge commits the edits as one pull request. Its review must contain a text, and its job must apply all of it.

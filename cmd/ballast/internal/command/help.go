@@ -123,7 +123,7 @@ func unknownHelpSubject(app *cli.App, name string) error {
 var rareFlags = map[string][]string{
 	"allocate": {"seed", "start-index", "shift", "draws", "var", "var-file"},
 	"apply": {
-		"config", "ignore-pause", "ignore-outage", "commit", "traffic", "full", "quiet",
+		"config", "ignore-pause", "ignore-outage", "commit", "traffic", "full", "quiet", "since", "max-duration", "report",
 		"local-journal", "log-format", "bootstrap", "command-config", "var", "var-file",
 	},
 	"check": {"traffic", "command-config", "var", "var-file"},

@@ -21,6 +21,7 @@ import (
 	"ballast/calculators/allocation"
 	"ballast/calculators/consumers"
 	"ballast/calculators/sizing"
+	"ballast/config"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/workflow/report/check"
@@ -72,6 +73,7 @@ var schemaExceptions = map[string]string{
 // typesWithOwnEncoding lists the types whose JSON does not follow from their fields.
 var typesWithOwnEncoding = []reflect.Type{
 	reflect.TypeFor[time.Time](),
+	reflect.TypeFor[config.TimeZone](),
 	reflect.TypeFor[state.ReplicaDirs](),
 	reflect.TypeFor[state.ConfigResource](),
 }

@@ -75,7 +75,7 @@ func describeLeftOut(a workflow.Applied) []string {
 // describeEarlierWork describes the open changes of earlier merges, or else what a passing run has left, or returns "".
 func describeEarlierWork(notes merge.Notes, r apply.Result, o layout.Options) string {
 	if len(notes) == 0 {
-		if r.Exit == apply.ExitDone && r.Reason != "" {
+		if r.Exit == apply.ExitDone && r.Reason != "" && !r.WaitsOnlyForWindow() {
 			return "Earlier work is not finished: " + phrase.JoinLines(r.Reason) + ". `ballast status` shows it."
 		}
 		return ""

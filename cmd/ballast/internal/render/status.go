@@ -109,6 +109,7 @@ func isSymptom(d diag.Diagnostic) bool {
 
 func writeProgress(t *layout.Writer, d *status.Report) {
 	writePause(t, d.Pause)
+	writeWindow(t, d)
 	if words := describeApply(d); words != "" {
 		t.Wrapped("", words)
 		t.Blank()

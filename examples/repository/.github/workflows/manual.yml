@@ -1,7 +1,7 @@
 # Anyone on call can pause and unpause at once. The commands apply and cancel do what nobody has reviewed,
 # so environments such as prod-manual must require an approval.
 name: manual
-run-name: ${{ inputs.command }} ${{ inputs.cluster }}, targets "${{ inputs.targets }}", since "${{ inputs.since }}"
+run-name: ${{ inputs.command }} ${{ inputs.cluster }}, targets "${{ inputs.targets }}", since "${{ inputs.since }}", ignore-pause ${{ inputs.ignore-pause }}
 
 on:
   workflow_dispatch:
@@ -23,6 +23,9 @@ on:
         description: With apply, revert the drift of these addresses, such as topic.orders.events or team.search
       since:
         description: With apply, the last commit that was applied. Only if a job asks for it
+      ignore-pause:
+        description: With apply, copy despite a pause or a closed window. With targets, this covers only those
+        type: boolean
 
 permissions: {}
 
@@ -99,6 +102,7 @@ jobs:
           dir: kafka
           cluster: ${{ inputs.cluster }}
           targets: ${{ inputs.targets }}
+          ignore-pause: ${{ inputs.ignore-pause }}
           scram-passwords: ${{ secrets.SCRAM_PASSWORDS }}
 
       - name: Apply what was merged
@@ -109,4 +113,5 @@ jobs:
           dir: kafka
           cluster: ${{ inputs.cluster }}
           since: ${{ inputs.since }}
+          ignore-pause: ${{ inputs.targets == '' && inputs.ignore-pause }}
           scram-passwords: ${{ secrets.SCRAM_PASSWORDS }}
