@@ -119,11 +119,12 @@ func (c *Client) ReplayStarts(ctx context.Context, s *state.Snapshot, queries []
 		if last[0].At.IsZero() {
 			last, err = c.Records(ctx, q, max(log.Earliest, log.Latest-tailOffsets), log.Latest, log.Latest)
 		}
+		showsNothing := err == nil && len(last) == 0 && log.Latest-tailOffsets > log.Earliest // It has only markers.
 		mu.Lock()
 		defer mu.Unlock()
 		if slices.ContainsFunc(last, func(r state.Record) bool { return !r.At.Before(q.Since) }) {
 			found[q.TopicPartition] = state.FirstRecord{Offset: log.Earliest, At: q.Since, MayBeEarly: true}
-		} else if err != nil && !lacksPermission(err) { // Without Read, no offset can be committed either.
+		} else if showsNothing || (err != nil && !lacksPermission(err)) { // Without Read, no commit works either.
 			delete(found, q.TopicPartition)
 		}
 	})

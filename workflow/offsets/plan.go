@@ -139,7 +139,7 @@ func (p *Plan) change(s *state.Snapshot, tp state.TopicPartition, found state.Fi
 	}
 	t := s.Topic(tp.Topic)
 	c.Log, c.topicID = *log, t.ID
-	if !p.Before.IsMissing {
+	if isUntouched := p.Deletes() && c.Old == None && !t.HasOffsetOf(p.Group); !p.Before.IsMissing && !isUntouched {
 		c.Standing = t.Standing(s.Partition(tp), p.Group, c.Old)
 	}
 	return c.moveTo(p.To, found)

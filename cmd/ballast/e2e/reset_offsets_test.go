@@ -184,7 +184,7 @@ func TestAnUndoLeavesOffsetsThatAreDeleted(t *testing.T) {
 	l := newOffsetsLab(t)
 	out := l.reset(exitDone, "late", "-to earliest")
 	assert.Contains(t, unwrapped(out), "5 -> 40 leaves 60 records to read; 35 records missed")
-	assert.Contains(t, unwrapped(out), "an undo leaves their new one: orders-1")
+	assert.Contains(t, unwrapped(out), "an undo would leave their new one: orders-1")
 	l.follow(out, "To undo the reset")
 	assert.Equal(t, []int64{100, 40}, l.offsets("late"))
 

@@ -48,6 +48,8 @@ func ResetPlan(w io.Writer, p *offsets.Plan, o layout.Options) error {
 func writeResetNotes(t *layout.Writer, p *offsets.Plan) {
 	if p.Deletes() {
 		writeDeletionNotes(t, p)
+	} else {
+		writeUnrestorable(t, p)
 	}
 	if slices.ContainsFunc(p.Changed(), func(c offsets.Change) bool {
 		_, areGapsKnown := p.Gaps[c.TopicPartition]
@@ -160,7 +162,11 @@ func writeSkippedRecords(t *layout.Writer, p *offsets.Plan) {
 		t.Wrapped("", "ballast could not look at the skipped records: "+strings.Join(slices.Compact(failures), "; ")+".")
 	}
 	for _, c := range lists.Filter(small, func(c offsets.Change) bool { return c.Listing.Next != nil }) {
-		t.Command(fmt.Sprintf("To skip the next record, at offset %d", c.Listing.Next.Offset),
+		aborted := ""
+		if c.Listing.Next.IsAborted {
+			aborted = ", which is aborted"
+		}
+		t.Command(fmt.Sprintf("To skip the next record, at offset %d%s", c.Listing.Next.Offset, aborted),
 			offsets.Command(p.Group, c.TopicPartition).With("-to", fmt.Sprint(c.Listing.Next.Offset+1)))
 	}
 }

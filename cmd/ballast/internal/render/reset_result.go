@@ -70,12 +70,16 @@ func resetOutcome(r *workflow.ResetResult, c offsets.Change) string {
 	return fmt.Sprintf("is at offset %d, as planned", c.New)
 }
 
-func writeResetUndo(t *layout.Writer, r *workflow.ResetResult) {
-	p := r.Plan
-	if lost := p.Unrestorable(); len(lost) > 0 && !p.Deletes() {
-		t.Wrapped("", "These partitions had no valid offset, so an undo leaves their new one: "+
+// writeUnrestorable names the partitions whose old offset no undo of a reset can restore.
+func writeUnrestorable(t *layout.Writer, p *offsets.Plan) {
+	if lost := p.Unrestorable(); len(lost) > 0 {
+		t.Wrapped("", "These partitions have no valid offset, so an undo would leave their new one: "+
 			phrase.List("%s", offsets.PartitionsOf(lost)))
 	}
+}
+
+func writeResetUndo(t *layout.Writer, r *workflow.ResetResult) {
+	p := r.Plan
 	var commands []phrase.Command
 	if r.UndoFile != "" {
 		commands = append(commands, offsets.FileCommand(p.Group, r.UndoFile))
