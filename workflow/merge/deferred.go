@@ -189,6 +189,6 @@ func stoppedBrokers(live *state.Snapshot, d *config.Desired) (stopped []state.Br
 
 func describeStopped(ids []state.BrokerID) string {
 	is, it := english.PluralWord(len(ids), "is", "are"), english.PluralWord(len(ids), "it", "them")
-	return fmt.Sprintf("its moves wait, because %s %s down. Start %s, or declare %s with dead = true",
+	return fmt.Sprintf("its moves wait, because %s %s down. Start %s, or declare %s dead",
 		phrase.NounAndList("broker", "%d", ids), is, it, it)
 }

@@ -92,7 +92,17 @@ func TestARepairWithoutItsRackIsSpreadLater(t *testing.T) {
 	assert.Contains(t, unwrapped(b.job(exitDone, "")), "broker 6 is down")
 	b.ballast(exitDone, "pending", "drift")
 	b.editCursor(func(c *journal.Cursor) { c.Open[0].Opened = c.Open[0].Opened.Add(-24 * time.Hour) })
-	assert.Contains(t, unwrapped(b.ballast(exitChanges, "", "drift")), "Start it, or declare it with dead = true")
+	assert.Contains(t, unwrapped(b.ballast(exitChanges, "", "drift")), "Start it, or declare it dead")
+	b.startBroker(6)
+	b.checkNextJobSpreadsA()
+}
+
+func TestARepairIsSpreadLaterIfItsTopicHasJustGrown(t *testing.T) {
+	slow.Test(t, "runs many jobs")
+	b, grown := newBranchWithPairs(t), topicWith("a", "partitions = 3")
+	b.stopBrokers(5, 6)
+	b.merge(exitPartWay, aIsPending, grown)
+	b.merge(exitDone, "2 replicas copied", grown+dead5)
 	b.startBroker(6)
 	b.checkNextJobSpreadsA()
 }
