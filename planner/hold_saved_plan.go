@@ -33,7 +33,27 @@ func HeldNow(d *config.Desired, p *plans.Plan, s *state.Snapshot) (reasons []str
 			reasons = append(reasons, cmp.Or(reasonOf[key], key.Describe()+": it must wait"))
 		}
 	}
-	return lists.SortedUnique(reasons)
+	return lists.SortedUnique(append(reasons, movesWithoutConsent(c, p)...))
+}
+
+// movesWithoutConsent is HeldNow for the moves that have not started. It leaves those to the run's own gate whose risk
+// a config of the plan can end.
+func movesWithoutConsent(c *clusterModel, p *plans.Plan) (reasons []string) {
+	defaults := c.brokerDefaults()
+	for e := range p.Edits() {
+		tp, _ := e.MovedPartition()
+		if e.Assignment == nil || c.snapshot.Partition(tp) == nil || isApplied(&e, c.snapshot) {
+			continue
+		}
+		configs := plans.ReplicaConfigs{BrokerDefaults: defaults, Topic: c.snapshot.Topic(tp.Topic).Config}
+		for _, r := range risksOfList(c.topology, configs, c.snapshot.Partition(tp), e.Assignment.After) {
+			isAllowed := p.AcceptedRisks.Has(tp.Topic, r) || r.HasConsent(c.fullConfig, tp.Topic)
+			if !isAllowed && !e.Change.ConfigsGuardMoves {
+				reasons = append(reasons, e.Address.Describe()+": "+r.String())
+			}
+		}
+	}
+	return reasons
 }
 
 // NeedsOfSavedPlan returns the costly facts that HeldNow needs. The snapshot must have the ACLs.

@@ -33,7 +33,7 @@ func (pr *PullRequest) CatchUp(makePlan Planner) *state.Snapshot {
 		return pr.Live
 	}
 	(&Merge{Live: pr.Live}).noteRequests(changes, applied, base)
-	p := planChanges(changes, applied, base, pr.Live, makePlan)
+	p := planChanges(changes, nil, applied, base, pr.Live, makePlan)
 	if p.Errored {
 		return pr.Live
 	}

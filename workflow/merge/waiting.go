@@ -136,21 +136,26 @@ func withholdIfOldValueUnknown(changes []*change, live *state.Snapshot) {
 }
 
 // deferPartitions makes the new partitions of a topic wait, together with their pins, while no plan has the change of
-// its replication factor. If a plan has that change, the planner decides. It reports whether it has deferred any.
-func deferPartitions(changes []*change, head *declarations, live *state.Snapshot) (deferred bool) {
-	fields := map[plans.Key]*change{}
-	for _, c := range changes {
-		fields[c.Key] = c
-	}
+// its replication factor: that change waits, conflicts or is parked. If a plan has it, the planner decides. It reports
+// whether it has deferred any.
+func deferPartitions(changes, parked []*change, head *declarations, live *state.Snapshot) (deferred bool) {
+	fields, isParked := byKeyOf(changes), lists.Set(keysOf(parked))
 	has := func(topic string, field plans.Field, v verdict) bool {
 		c := fields[plans.TopicKey(topic, field, "")]
 		return c != nil && c.verdict == v
+	}
+	awaitsFactor := func(block *config.Topic, t *state.Topic) bool {
+		const factor = plans.FieldReplicationFactor
+		isStopped := has(t.Name, factor, conflicts) || isParked[plans.TopicKey(t.Name, factor, "")]
+		// Kafka gives new partitions as many replicas as partition 0 has.
+		return has(t.Name, factor, waits) ||
+			(isStopped && len(t.Partitions) > 0 && len(t.Partitions[0].Target()) != block.ReplicationFactor)
 	}
 	for _, c := range changes {
 		name := topicOf(c.Key)
 		block, t := head.Topic(name), live.Topic(name)
 		if c.Field != plans.FieldPartitions || c.verdict != writes || block == nil || t == nil ||
-			block.Partitions <= len(t.Partitions) || !has(name, plans.FieldReplicationFactor, waits) {
+			block.Partitions <= len(t.Partitions) || !awaitsFactor(block, t) {
 			continue
 		}
 		c.wait(plans.PartitionsWaitReason)

@@ -414,6 +414,28 @@ func TestAHoldReadsAsWaitingUnlessItFailsAReview(t *testing.T) {
 	})
 }
 
+func TestNewPartitionsWaitForAFactorThatConflicts(t *testing.T) {
+	b := newBranchWith(t, topicWith("a", "partitions = 1", "replication_factor = 2"))
+	b.applyFiles(exitDone, "", topicWith("a", "partitions = 1", "replication_factor = 1"))
+	b.merge(exitPartWay, "Conflict", topicWith("a", "partitions = 2", "replication_factor = 3"))
+	b.job(exitPartWay, plans.PartitionsWaitReason)
+	assert.Len(t, b.box.Snapshot().Topic("a").Partitions, 1)
+
+	b.apply(exitDone, "", "topic.a:replication_factor")
+	b.job(exitDone, "")
+	require.Len(t, b.box.Snapshot().Topic("a").Partitions, 2)
+	assert.Len(t, b.box.Snapshot().Topic("a").Partitions[1].Replicas, 3)
+}
+
+func TestASavedPlanIsStaleIfItsCopiesNowNeedConsent(t *testing.T) {
+	b := newBranchWith(t, topicWith("a", "replication_factor = 2"))
+	b.write("main.hcl", topicWith("a", "replication_factor = 3"))
+	saved := b.savePlan()
+	b.applyFiles(exitDone, "", topicWith("a", "replication_factor = 2", `config = { "unclean.leader.election.enable" = true }`))
+	b.write("main.hcl", topicWith("a", "replication_factor = 3"))
+	b.ballast(exitError, "must now wait", "apply", saved, "-config")
+}
+
 func TestNewPartitionsWaitForAFactorThatTheJobRefuses(t *testing.T) {
 	t.Parallel()
 	onRemote(t, scene{}, func(r *remote) {
