@@ -17,11 +17,11 @@ func Format(name string, src []byte) ([]byte, []diag.Diagnostic) {
 	if f.RefuseMisleadingText(); diag.HasErrors(f.Diags) {
 		return nil, f.Diags
 	}
-	out := normalizeLines(hclwrite.Format(normalizeLines(src)))
+	out := normalizeLines(src)
 	// Aligning a line can move the comment of the line above it, so formatting is repeated until nothing
 	// changes.
-	const maxRepeats = 4
-	for range maxRepeats {
+	const maxPasses = 5
+	for range maxPasses {
 		again := normalizeLines(hclwrite.Format(out))
 		if bytes.Equal(again, out) {
 			return out, nil

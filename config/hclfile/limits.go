@@ -34,6 +34,9 @@ func CheckLimits(name string, src []byte) *diag.Diagnostic {
 			fmt.Sprintf("It has %d bytes; the limit is %d. Split it: all *.hcl files of a directory are one configuration.",
 				len(src), MaxFileBytes), Start(name))
 	}
+	if depth, isPlain := depthOfPlainText(src); isPlain && depth <= maxDepth && utf8.Valid(src) {
+		return nil
+	}
 	for i, line := range bytes.Split(src, []byte("\n")) {
 		if !utf8.Valid(line) {
 			at := hcl.Range{Filename: name, Start: hcl.Pos{Line: i + 1}}

@@ -26,6 +26,22 @@ func CouldBeOneOf(kinds []string, word string) bool {
 	return !isOtherBlockType && phrase.Nearest(word, kinds) != ""
 }
 
+// MayBeNeededFor reports whether a text can have a block of the given kinds, a variable or locals. It parses nothing: a
+// block's type is the first word of a line, unless a comment precedes it.
+func MayBeNeededFor(kinds []string, src []byte) bool {
+	isSeen := map[string]bool{}
+	for line := range bytes.Lines(src) {
+		if word := leadingWord(bytes.TrimLeft(line, " \t")); !isSeen[string(word)] {
+			name := string(word)
+			if name == "locals" || name == "variable" || CouldBeOneOf(kinds, name) {
+				return true
+			}
+			isSeen[name] = true
+		}
+	}
+	return bytes.Contains(src, []byte("/*"))
+}
+
 // NameSet is a set of variables and locals, as "var.NAME" and "local.NAME". The key "var." stands for all
 // variables, and "local." for all locals.
 type NameSet map[string]bool
