@@ -56,8 +56,8 @@ func (c dayScene) measure() (*Partition, string) {
 	}
 	day := lookUp("day", s.DayQueries(s.TakenAt), c.age != 0)
 	recent := lookUp("recent", s.RecentQueries(day), !c.hasEnded)
-	samples := s.NewSamples(s.DaySampleQueries(day))
-	if responses("sample", s.DaySampleQueries(day)) {
+	samples, queries := s.NewDaySamples(day, recent, "")
+	if responses("sample", queries) {
 		log := s.logOf(s.Partition(tp))
 		if c.seconds == nil {
 			c.seconds = [][2]int64{{0, 0}}

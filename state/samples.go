@@ -6,6 +6,9 @@ package state
 type Samples struct {
 	logs   map[TopicPartition]sample
 	topics map[string]logGrowth
+	// isRough has the logs that do without a sample, and needsOnlySize those whose timestamps give the number of records.
+	// See NewDaySamples.
+	isRough, needsOnlySize map[TopicPartition]bool
 }
 
 // sample is the first and the last reading of a log. The zero value means that it was not read.
@@ -54,9 +57,8 @@ func (s *Snapshot) NewSamples(queries []OffsetQuery) *Samples {
 	return samples
 }
 
-// Add adds the next readings, which must come from the same leaders as before. It reports whether
-// any log was written to since its first reading.
-func (s *Samples) Add(readings map[TopicPartition]LogReading) (isWritten bool) {
+// Add adds the next readings, which must come from the same leaders as before.
+func (s *Samples) Add(readings map[TopicPartition]LogReading) {
 	for tp, sampled := range s.logs {
 		if next, isRead := readings[tp]; isRead {
 			// Add what the log gained since its last reading to the sum of its topic.
@@ -67,9 +69,7 @@ func (s *Samples) Add(readings map[TopicPartition]LogReading) (isWritten bool) {
 			sampled.last = next
 			s.logs[tp] = sampled
 		}
-		isWritten = isWritten || sampled.records() > 0
 	}
-	return isWritten
 }
 
 // add adds what one log gained between two readings.

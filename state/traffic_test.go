@@ -194,7 +194,8 @@ func TestAReadingThatIsMissingOrHasNoSizeDoesNotDistortASample(t *testing.T) {
 		{nil, true},
 		{reading(5, 1030, KnownSize(106_000)), true},
 	} {
-		assert.Equal(t, step.isWritten, samples.Add(step.readings), "after reading %d: the log counts as written", i)
+		samples.Add(step.readings)
+		assert.Equal(t, step.isWritten, samples.NeedMoreReadings(), "after reading %d: the log counts as written", i)
 	}
 	now := compacted(logAt(60, 0, 1600, 50_000, nil))
 	now.MeasureTraffic(earlier, samples)
@@ -252,10 +253,9 @@ func TestASampleIsWrittenIfAnyOfItsLogsIs(t *testing.T) {
 		s.Topics[0].Partitions = append(s.Topics[0].Partitions, p)
 	}
 	for tp := range s.Partitions {
-		assert.True(t,
-			s.NewSamples(s.OffsetQueries()).Add(map[TopicPartition]LogReading{
-				tp: {At: time.Unix(1, 0), Offsets: Offsets{Latest: 1001}},
-			}), "a record in %v is not noticed", tp)
+		samples := s.NewSamples(s.OffsetQueries())
+		samples.Add(map[TopicPartition]LogReading{tp: {At: time.Unix(1, 0), Offsets: Offsets{Latest: 1001}}})
+		assert.True(t, samples.NeedMoreReadings(), "a record in %v is not noticed", tp)
 	}
 }
 

@@ -47,6 +47,8 @@ type trafficMeter struct {
 	window time.Duration
 	// sampleInterval is the time between two readings of the method sample. Some tests set it to 0.
 	sampleInterval time.Duration
+	// journalTopic is "" if it is unknown.
+	journalTopic string
 	// isWanted selects the topics to read. If it is nil, all are read.
 	isWanted func(*state.Topic) bool
 
@@ -72,6 +74,9 @@ const (
 func (ws *workspace) trafficMeter(byDefault bool) (*trafficMeter, error) {
 	text := ws.Options.Traffic
 	t := &trafficMeter{reporter: ws.Options.Reporter, sampleInterval: ws.Options.SampleInterval}
+	if ws.Loaded != nil && ws.Loaded.Desired != nil {
+		t.journalTopic = ws.Loaded.Desired.Journal.Topic
+	}
 	switch text {
 	case "":
 		t.isOn = byDefault
@@ -146,22 +151,19 @@ func (t *trafficMeter) measureLastDay(
 	// Some logs cover only part of the day. A recent record shows whether producers still write to such a log.
 	recentRecords := client.FirstRecords(ctx, snap, snap.RecentQueries(firstOfDay))
 	// For some logs, such as compacted ones, timestamps and sizes do not give the rate. Watch those logs grow.
-	samples := t.sample(ctx, client, snap, snap.DaySampleQueries(firstOfDay))
+	samples, queries := snap.NewDaySamples(firstOfDay, recentRecords, t.journalTopic)
+	t.sample(ctx, client, snap, samples, queries)
 	snap.MeasureLastDay(firstOfDay, recentRecords, samples)
 	return ctx.Err()
 }
 
 // sample measures how fast the queried partitions grow, starting from their offsets and sizes in snap. It reads the
-// partitions again at fixed times after snap.TakenAt: with a sampleInterval of 1s, after 1s, 2s, 3s and 4s. If the
-// first reading shows no write to any of the partitions, sample stops there.
+// partitions again at fixed times after snap.TakenAt: with a sampleInterval of 1s, after 1s, 2s, 3s and 4s. It stops
+// as soon as the samples need no more readings.
 func (t *trafficMeter) sample(
-	ctx context.Context, client *kafka.Client, snap *state.Snapshot, queries []state.OffsetQuery,
-) *state.Samples {
-	if len(queries) == 0 {
-		return nil
-	}
-	samples := snap.NewSamples(queries)
-	for n := 1; n <= sampleReadings; n++ {
+	ctx context.Context, client *kafka.Client, snap *state.Snapshot, samples *state.Samples, queries []state.OffsetQuery,
+) {
+	for n := 1; n <= sampleReadings && len(queries) > 0; n++ {
 		due := snap.TakenAt.Add(time.Duration(n) * t.sampleInterval)
 		if t.skipsReading(n, due) {
 			continue
@@ -169,12 +171,10 @@ func (t *trafficMeter) sample(
 		if err := (apply.WallClock{}).Sleep(ctx, time.Until(due)); err != nil {
 			break
 		}
-		isWritten := samples.Add(client.ReadLogs(ctx, snap, queries))
-		if !isWritten {
+		if samples.Add(client.ReadLogs(ctx, snap, queries)); !samples.NeedMoreReadings() {
 			break
 		}
 	}
-	return samples
 }
 
 // skipsReading reports whether sample leaves out its nth reading, which is due at the given time. In a large cluster,
@@ -215,7 +215,9 @@ func (t *trafficMeter) awaitFirstWindow(ctx context.Context, client *kafka.Clien
 		return err
 	}
 	var sampling sync.WaitGroup
-	sampling.Go(func() { t.samples = t.sample(ctx, client, first, first.CompactedQueries()) })
+	queries := first.CompactedQueries()
+	t.samples = first.NewSamples(queries)
+	sampling.Go(func() { t.sample(ctx, client, first, t.samples, queries) })
 	err = t.reporter.Wait(ctx, "Measuring traffic", t.window)
 	sampling.Wait()
 	if err != nil {
