@@ -173,6 +173,7 @@ func TestReasons(t *testing.T) {
 	claim("a glob accepts no loss", "would_lose_records", short, stop(1), accept("ord*"))
 	claim("the topic's name does", "", short, stop(1), accept("orders"))
 	claim("the successor keeps fewer records", "would_lose_records", keepsAnHour, stop(1))
+	claim("it stops too, and leads in between", "would_lose_records", keepsAnHour, on(1, 2, 3, 4), isr(1, 2, 3, 4), stop(1, 2))
 	claim("the files consent to that", "", keepsAnHour, consent, stop(1))
 	claim("a short replica has no consent", "would_lose_records", keepsAnHour, short, consent, stop(1))
 
