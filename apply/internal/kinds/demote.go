@@ -129,7 +129,10 @@ func (k *Demote) Gate(t *step.Task) *event.Blocker {
 	case k.isHandover(t):
 		return k.handoverGate(t)
 	}
-	return k.health.NewLeaderGate(tp, leader)
+	if blocker := k.health.NewLeaderGate(tp, leader); blocker != nil {
+		return blocker.PermanentIf(true)
+	}
+	return nil
 }
 
 // hasSentReassignment reports whether the plan's reassignment of a partition has been sent to Kafka. That can happen

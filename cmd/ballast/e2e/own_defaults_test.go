@@ -69,3 +69,14 @@ func TestNoElectionStopsWritesByTheNewLeadersOwnMinISR(t *testing.T) {
 		r.expect(exitPartWay, "apply -target broker.2"+journal, "its new leader, broker 1, would refuse writes")
 	})
 }
+
+func TestNoNewOrderStopsWritesByTheNewLeadersOwnMinISR(t *testing.T) {
+	t.Parallel()
+	logs := state.Partition{Leader: 1, Replicas: given.On(1, 2, 3), ISR: given.On(1, 2, 3)}
+	cluster := withOwnDefaults(logs, state.MinISRConfig, "2", "3", "3", "3")
+	onRemote(t, scene{before: cluster, hcl: `broker "1" { leaders = false }`}, func(r *remote) {
+		require.NoError(r, r.StopBroker(3))
+		r.expect(exitPartWay, "apply -target broker.1 -auto-approve -local-journal "+t.TempDir(), "would refuse writes")
+		assert.Equal(r, logs.Replicas, r.Snapshot().Topic("logs").Partitions[0].Replicas)
+	})
+}
