@@ -2,6 +2,7 @@ package findings
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"ballast/config/specialtopics"
@@ -72,6 +73,10 @@ func streamsUses(s *state.Snapshot) map[string][]Use {
 	uses := map[string][]Use{}
 	for group, topics := range streamsTopics(s, nil) {
 		for _, topic := range topics {
+			isAnother := func(name string) bool { return name != group }
+			if slices.ContainsFunc(s.Topic(topic).CommittingGroups(), isAnother) {
+				continue // Only its name is like theirs.
+			}
 			uses[topic] = []Use{{topic, group, state.OpRead}, {topic, group, state.OpWrite}}
 			if !strings.HasSuffix(topic, "-changelog") {
 				uses[topic] = append(uses[topic], Use{topic, group, state.OpDelete})
