@@ -207,11 +207,17 @@ func TestNeitherAFirstJobNorSinceAsksForALoss(t *testing.T) {
 
 func TestCorrectingAnErrorAsksForNoLossThatSinceHasReached(t *testing.T) {
 	slow.Test(t, "runs many jobs")
-	b := newBranchWith(t, topicWith("a", retentionOf("30d"))+topicB)
-	b.commit(purgeOf("1h") + topicB)
-	b.commit(topicWith("a", retentionOf("1h"), consentTo("1h"), "typo = 1") + topicB)
-	b.job(exitPartWay, "", "-since", "HEAD~2")
-	b.reviewLive(exitDone, purgeOf("1h")+topicB, nobodyAsked)
+	const team, file = `team "one" { topics = ["a"] }`, "teams/one/main.hcl"
+	b := newBranch(t, team)
+	b.write(file, topicWith("a", retentionOf("30d")))
+	b.merge(exitDone, "1 config changed", team)
+	b.write(file, purgeOf("1h"))
+	b.commit(team)
+	b.write(file, purgeOf("1h")+"topic {")
+	b.commit(team)
+	b.job(exitPartWay, "Cannot be read", "-since", "HEAD~2")
+	b.write(file, purgeOf("1h"))
+	b.reviewLive(exitDone, team, nobodyAsked)
 	b.job(exitPartWay, nobodyAsked)
 	b.checkConfig("a", state.RetentionMs, thirtyDays)
 }

@@ -116,14 +116,14 @@ func TestADefaultMinISRIsCheckedAgainstAResetThatNoJobHasApplied(t *testing.T) {
 	b.checkValue(plans.DefaultKey(state.MinISRConfig), "1")
 }
 
-func TestAJobSaysOnlyTwiceWhyAChangeWaits(t *testing.T) {
+func TestAJobSaysOnlyOnceWhyAChangeWaits(t *testing.T) {
 	b := newBranchWithPausedCopies(t, "")
 	out := b.merge(exitPartWay, "Stopped", aWithFactor(3, retentionOf("1h"))+defaultsOf(1, "7d"))
-	assert.Equal(t, 2, strings.Count(unwrapped(out), consentTo("1h")), out)
+	assert.Equal(t, 1, strings.Count(unwrapped(out), consentTo("1h")), out)
 
 	b.ballast(exitDone, "", "cancel", "-auto-approve")
 	out = b.merge(exitPartWay, "Incomplete", aWithFactor(3, "min_insync_replicas = 2")+defaultsOf(1, "7d"))
-	assert.Equal(t, 2, strings.Count(unwrapped(out), `until topic "a" has 3 replicas`), out)
+	assert.Equal(t, 1, strings.Count(unwrapped(out), `until topic "a" has 3 replicas`), out)
 }
 
 func TestAJobIsNotBlamedForAWaitingDefault(t *testing.T) {
