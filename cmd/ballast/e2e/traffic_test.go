@@ -37,7 +37,7 @@ func TestACommandWaitsOnlyForLogsThatNeedASample(t *testing.T) {
 		"it shows the day": {writtenAt(1e6, state.CleanupPolicy, "delete"), 0, "400 GB 4.0 MB/s 8.0 MB/s"},
 		"it shows hours":   {writtenAt(10e6, state.RetentionMs, "10000000"), 0, "~40 MB/s ~80 MB/s"},
 		"it is idle":       {writtenAt(0, state.CleanupPolicy, "delete"), time.Second, "400 GB 0 B/s 0 B/s"},
-		"it is compacted":  {writtenAt(1e6, state.CleanupPolicy, "compact"), 4 * time.Second, "~4.0 MB/s ~8.0 MB/s"},
+		"it is compacted":  {writtenAt(1e6, state.CleanupPolicy, "compact"), time.Second, "~4.0 MB/s ~8.0 MB/s"},
 		"it is tiered":     {writtenAt(1e6, state.RemoteStorage, "true"), 4 * time.Second, "~4.0 MB/s ~8.0 MB/s"},
 	} {
 		t.Run(name, func(t *testing.T) {
