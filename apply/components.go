@@ -26,7 +26,7 @@ type components struct {
 // newComponents builds the parts of a run from the session's current view of the cluster. It also sets s.Poll.
 func newComponents(s *session.Session, o Options) components {
 	spec := step.NewSpec(s, o.Plan, o.Throttle)
-	spec.Declared = cmp.Or(o.Declared, spec.Declared)
+	spec.Declared, spec.WindowOfLastJob = cmp.Or(o.Declared, spec.Declared), o.WindowOfLastJob
 	if o.IgnorePause || o.IgnoreWindow {
 		spec.Limits.Windows = nil
 	} else if declared := spec.Declared.Apply.Windows; len(declared) > 0 {

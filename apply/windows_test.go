@@ -95,6 +95,15 @@ func TestOnlyTheFirstRunInAWindowStartsACopyThatIsTooLong(t *testing.T) {
 	l.expectDone(l.plan(d))
 }
 
+func TestAnotherRunDoesNotTakeTheTurnOfTheFirstJob(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, given.SizedTopic("large", 4000*mb, given.On(1)), given.SizedTopic("small", mb, given.On(3)))
+	l.expectDone(l.plan(withWindow(desiredState(20*mb, pinnedTopic("small", given.On(4))), "00:00", "00:02")))
+	job := l.plan(withWindow(desiredState(20*mb, pinnedTopic("large", given.On(2))), "00:00", "00:02"))
+	job.Scope.IsMerge = true
+	l.expectDone(job)
+}
+
 func TestARunOutsideOfAWindowFinishesOnlyTheRunningCopies(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, given.SizedTopic("orders", 200*mb, given.On(1, 3), given.On(1, 3)))

@@ -43,7 +43,7 @@ func noteWindow(planned Planned, now time.Time) {
 		return schedule.CopySeconds(copies[tp], p.Apply.BytesPerSecond, 0) > longest.Seconds()
 	}
 	if long := lists.Filter(slices.SortedFunc(maps.Keys(copies), state.TopicPartition.Compare), isLong); len(long) > 0 {
-		d.Detail += " These take longer than a window, and go on after it closes: " + phrase.List("%s", long) + "."
+		d.Detail += " These take longer than a window, and continue after it closes: " + phrase.List("%s", long) + "."
 	}
 	d.Waits = true
 	if p.Review == nil && len(p.WhatIf) == 0 {
@@ -78,7 +78,7 @@ func isRepair(live *state.Snapshot, c *plans.Change, p *state.Partition, after [
 	leaving := state.Without(p.Replicas, after)
 	minISR, _ := live.Topic(c.Topic).MinISR()
 	return state.Overlap(leaving, p.Offline) || state.CountWithout(leaving, live.LiveBrokers()) > 0 ||
-		plans.RestoresWrites(live, p, after, c.MinISRDuringMoves(minISR))
+		plans.RestoresWrites(live, p, after, live.MinISROn(p.Leader, c.Topic, c.MinISRDuringMoves(minISR)))
 }
 
 // windowsNeeded returns about how many windows a plan takes from now on, and the length of the longest in a week.

@@ -95,10 +95,19 @@ func (q *QuietHours) refresh() {
 	}
 }
 
-// largestCopies returns the largest waiting copy of each receiving broker, unless a copy has already started in the
-// open window. Without that exception, a copy that is longer than a window would never start.
+// isFirstRun reports whether this run is the first in the open window. A job looks only at earlier jobs, so that a
+// scheduled balance cannot take its turn every night. Any other run is the first if no copy has started.
+func (q *QuietHours) isFirstRun() bool {
+	if q.spec.Plan.Scope.IsMerge {
+		return !q.spec.WindowOfLastJob.Equal(q.open.Opens)
+	}
+	return q.session.Recorded.Copied.Started.Before(q.open.Opens)
+}
+
+// largestCopies returns the largest waiting copy of each receiving broker, if this run is the first in the open window.
+// Without that exception, a copy that is longer than a window would never start.
 func (q *QuietHours) largestCopies() map[state.BrokerID]*step.Task {
-	if !q.session.Recorded.Copied.Started.Before(q.open.Opens) {
+	if !q.isFirstRun() {
 		return nil
 	}
 	largest := map[state.BrokerID]*step.Task{}

@@ -1,6 +1,8 @@
 package step
 
 import (
+	"time"
+
 	"ballast/apply/internal/session"
 	"ballast/apply/temporary"
 	"ballast/config"
@@ -18,6 +20,8 @@ type Spec struct {
 	Limits config.Apply
 	// ThrottleGiven is true if -throttle is given. That throttle also applies to moves of earlier runs.
 	ThrottleGiven bool
+	// WindowOfLastJob is the opening of the last window in which an earlier job has run.
+	WindowOfLastJob time.Time
 	// Changes has the plan's changes by topic name.
 	Changes map[string]*plans.Change
 	// TemporaryMinISRs has the min ISRs that the run must lower, by topic name. A topic's min ISR stays lowered during

@@ -1,7 +1,9 @@
 package e2e
 
 import (
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,26 +14,39 @@ import (
 	"ballast/test/realkafka"
 )
 
-// The first window has less than two minutes left, and the five copies need more than that.
+// The first window has less than two minutes left, and the six moves need more than that. The topic has fewer replicas
+// than its min ISR, so the job must lower that while it copies.
 func TestADrainStopsAtTheEndOfAWindowOnRealKafka(t *testing.T) {
 	realkafka.Require(t)
-	s := &diskStory{story: newStoryOn(t, realkafka.Options{Brokers: 3, Racks: 1})}
-	s.createTopic(state.NewTopic{Name: "orders", Assignments: slices.Repeat([][]state.BrokerID{{1, 2}}, 5)})
-	s.fill("orders", 5, 25*megabyte)
+	s := newStoryOn(t, realkafka.Options{Brokers: 3, Racks: 1})
+	s.createTopic(state.NewTopic{
+		Name: "orders", Assignments: slices.Repeat([][]state.BrokerID{{2}}, 6),
+		Config: map[string]string{state.MinISRConfig: "2"},
+	})
+	s.fill("orders", 6, 14*megabyte)
 	stopProducer := produce(t, s.kafka.Bootstrap(), "orders")
+	b := s.newBranch()
+	cluster, _, _ := strings.Cut(read(filepath.Join(b.dir, "cluster.hcl")), "apply {")
+	drain := topicWith("orders", "replication_factor = 2", "min_insync_replicas = 2") + drainOfBroker2
+	jobIn := func(window, says, throttle string) string {
+		b.write("cluster.hcl", cluster+"apply {\ngate_settle = \"1s\"\nmax_batch_partitions = 1\n"+window+"}\n")
+		b.commit(drain)
+		return b.job(exitDone, says, "-throttle", throttle)
+	}
 
-	s.configureApply("max_batch_partitions = 1\n"+windowIn(-time.Hour, 2*time.Minute), drainOfBroker2)
-	out := s.ballast(exitPartWay, "apply", "-auto-approve", "-throttle", "1MB/s")
-	s.Log(out)
-	assert.Contains(t, out, "copies wait for the next window")
-	between := s.metadata()
-	assert.Positive(t, between.Loads()[3].Replicas, "copies in the first window")
-	assert.False(t, between.Topic("orders").InFlight())
+	out := jobIn(windowIn(-time.Hour, 2*time.Minute), "copies wait for the next window", "1MB/s")
+	assert.Contains(t, out, "during its copies. If the journal gets lost")
+	orders := s.metadata().Topic("orders")
+	assert.True(t, orders.HasReplicasOn(3), "no copy ran in the first window")
+	assert.True(t, orders.HasReplicasOn(2), "no copy is left for the next window")
+	assert.False(t, orders.InFlight())
 	assert.Empty(t, s.throttles())
+	assert.Contains(t, s.tool(realkafka.TopicCommand, "--describe", "--topic", "orders"), "min.insync.replicas=2")
+	b.ballast(exitDone, "", "drift")
 
-	s.configureApply(windowIn(-time.Minute, time.Hour), drainOfBroker2)
-	assert.Contains(t, s.ballast(exitDone, "apply", "-auto-approve"), "Broker 2 is empty")
-	s.checkNothingLeft()
+	jobIn(windowIn(-time.Minute, time.Hour), "Broker 2 is empty", "50MB/s")
+	b.ballast(exitDone, "No drift", "drift")
+	assert.Empty(t, s.throttles())
 	_, _, err := stopProducer()
 	require.NoError(t, err)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/slow"
 )
@@ -57,7 +58,9 @@ func TestAMergedCopyWaitsForItsWindowWithoutFailingCI(t *testing.T) {
 		}` + newTopic("refunds", 3))(r)
 		r.expect(exitDone, "plan -base HEAD~1", "Waiting: The copies of 4 partitions", today, "about 1 window")
 		r.expect(exitDone, "apply -changed", "1 topic created", today)
-		r.expect(exitDone, "status", "The next window for copies opens on "+today)
+		status := r.expect(exitDone, "status", "The next window for copies opens on "+today, "Merged changes wait for it")
+		assert.NotContains(t, status.out, "An apply stopped")
+		assert.NotContains(t, r.succeed("drift").out, "To continue")
 		time.Sleep(11 * time.Hour)
 		r.expect(exitDone, "apply -changed", today)
 		assert.Contains(t, r.expect(exitDone, "drift", today).files, "ballast_pending_oldest_seconds{cluster=\"lab\"} 0\n")
@@ -71,6 +74,35 @@ func TestAMergedCopyWaitsForItsWindowWithoutFailingCI(t *testing.T) {
 		r.succeed("apply -changed")
 		assert.Equal(t, 4, r.factorOfOrders())
 		r.expect(exitDone, "drift", "No drift.")
+	})
+}
+
+func TestOnlyTheFirstJobInAWindowStartsACopyThatIsTooLong(t *testing.T) {
+	slow.Test(t, "runs several jobs")
+	t.Parallel()
+	const slowCopies = `apply {
+	  throttle = "10kB/s"
+	  window {
+	    from      = "12:00"
+	    to        = "12:05"
+	    time_zone = "UTC"
+	  }
+	}`
+	longCopies := func(o *sandbox.Options) {
+		for i := range o.Snapshot.Topic("orders").Partitions {
+			o.Snapshot.Topic("orders").Partitions[i].Size = state.KnownSize(4e6)
+		}
+	}
+	onRemote(t, scene{hcl: slowCopies, before: longCopies}, func(r *remote) {
+		merging("")(r)
+		time.Sleep(12 * time.Hour)
+		r.succeed("apply -changed")
+		r.declareIn("", copiesOrders)
+		committing(r)
+		assert.NotContains(t, r.expect(exitDone, "apply -changed", "copies wait for the next window").out, "copied")
+
+		time.Sleep(24 * time.Hour)
+		assert.Contains(t, r.succeed("apply -changed").out, "copied")
 	})
 }
 
@@ -134,7 +166,7 @@ func TestAPlanNamesTheCopiesThatAreLongerThanAWindow(t *testing.T) {
 	t.Parallel()
 	onRemote(t, scene{hcl: noonWindow, before: withSizes("orders", 200e9)}, func(r *remote) {
 		r.declareIn("", copiesOrders)
-		r.expect(exitDone, "plan", "about 2 windows", "go on after it closes: orders-0.")
+		r.expect(exitDone, "plan", "about 2 windows", "continue after it closes: orders-0.")
 	})
 }
 

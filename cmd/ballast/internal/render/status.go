@@ -189,7 +189,7 @@ func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) 
 	//   - If nobody holds the lock, the apply has stopped.
 	//   - If somebody holds the lock, the apply is running. That needs no warning, and describeApply reports it.
 	mayBeRunning := d.IsUnread(state.PartLock)
-	seemsStopped := d.Unfinished && d.Holder == nil
+	seemsStopped := d.Unfinished && d.Holder == nil && !d.JobAwaitsWindow
 	if mayBeRunning {
 		warn("An apply has not finished, and may still be running")
 	} else if seemsStopped && d.Pause == nil && !slices.ContainsFunc(d.Findings, isClosedGate) {

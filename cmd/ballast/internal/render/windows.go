@@ -21,6 +21,9 @@ func writeWindow(t *layout.Writer, d *status.Report) {
 	if !d.WindowCloses.IsZero() {
 		words = "A window is open until " + phrase.LocalTime(d.WindowCloses) + ". " + words
 	}
+	if d.JobAwaitsWindow {
+		words += " Merged changes wait for it, and the scheduled job will continue them."
+	}
 	t.Wrapped("", words)
 	t.Blank()
 }
