@@ -56,7 +56,10 @@ func (n *node) start() error {
 	if err != nil {
 		return err
 	}
-	flags := append(slices.Concat(jvmFlags, n.flags), "-XX:DumpLoadedClassList="+n.classList())
+	flags := slices.Concat(jvmFlags, n.flags)
+	if _, err := os.Stat(classArchive(n.jars)); err != nil {
+		flags = append(flags, "-XX:DumpLoadedClassList="+n.classList())
+	}
 	cmd := n.namespace.java(context.Background(), n.jars, flags, n.class, n.propertiesFile)
 	cmd.Dir = n.dir
 	cmd.Stdout = log
