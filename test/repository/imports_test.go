@@ -49,6 +49,9 @@ func TestImports(t *testing.T) {
 	for line := range strings.Lines(string(out)) {
 		fields := strings.Fields(line)
 		from := strings.TrimPrefix(fields[0], "ballast/")
+		if strings.HasPrefix(from, "cmd/ballast/e2e/internal/") {
+			from = "test/" + from // Only tests import these packages.
+		}
 		assert.GreaterOrEqual(t, layer(from), 0, "package %s is in none of the folders %v", from, layers)
 		for _, imported := range fields[1:] {
 			assert.Empty(t, importProblem(from, imported), "%s imports %s", from, imported)

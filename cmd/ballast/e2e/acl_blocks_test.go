@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"regexp"
 	"strings"
 	"testing"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/cmd/ballast/e2e/internal/e2etest"
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/given"
@@ -28,12 +28,7 @@ principal "User:ANONYMOUS" {
 var monitorsTopics = ruleOf("monitor", "allow", "Describe", "topic:*") + keepsJournal
 
 // printedBlocks returns the principal blocks that release a first ACL, with a principal for each placeholder.
-func printedBlocks(t *testing.T, printed string) string {
-	blocks, _ := printedRemedy(`With the clients' principals as labels, such as "User:app"`, outcome{out: printed})
-	require.NotEmpty(t, blocks, printed)
-	blocks = strings.ReplaceAll(blocks, `"STREAMS_APPLICATION"`, `"User:scorer"`)
-	return regexp.MustCompile(`principal "([A-Z]+)"`).ReplaceAllString(blocks, `principal "User:$1"`) + "\n"
-}
+var printedBlocks = e2etest.PrintedBlocks
 
 // withIdleTopics is like withOpenClients, and adds topics without any traffic.
 func withIdleTopics(names ...string) func(*sandbox.Options) {
@@ -154,7 +149,7 @@ func TestALagThatTheBrokersMayNotReadIsNotBlamedOnBallast(t *testing.T) {
 
 func TestTheUsersOfCIGetEachCauseOfALockoutOnce(t *testing.T) {
 	t.Parallel()
-	onRemote(t, scene{before: withOpenClients, hcl: fileOfTheGuideToCI("ballast-users.hcl")}, func(r *remote) {
+	onRemote(t, scene{before: withOpenClients, hcl: e2etest.FileOfTheGuideToCI(t, "ballast-users.hcl")}, func(r *remote) {
 		said := unwrapped(r.expect(exitError, "plan", "2 errors").String())
 		assert.Equal(t, 1, strings.Count(said, "This plan can lock the brokers out"))
 		assert.Equal(t, 2, strings.Count(said, "allow_cluster_lockout = true"), "each block needs its consent")

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/cmd/ballast/e2e/internal/hcltext"
 	"ballast/internal/lists"
 	"ballast/state"
 	"ballast/state/sandbox"
@@ -27,10 +27,7 @@ const (
 )
 
 // ruleOf returns a principal block with one allow or deny block.
-func ruleOf(user, kind, operation, resource string) string {
-	return fmt.Sprintf("principal \"User:%s\" {\n%s {\nresources = [%q]\noperations = [%q]\n}\n}\n",
-		user, kind, resource, operation)
-}
+var ruleOf = hcltext.Rule
 
 // putInUse gives a topic a producer, and the group "ship".
 func putInUse(t *state.Topic) {

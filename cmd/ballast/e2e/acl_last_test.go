@@ -4,14 +4,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/given"
-	"ballast/test/wait"
 )
 
 const (
@@ -112,26 +110,3 @@ const monitorsCluster = `
 		}
 	}
 `
-
-func aRevocationOpensNothing(t *testing.T, s *story) {
-	run := func(exit int, hcl string) string {
-		s.put("main.hcl", hcl)
-		return s.ballast(exit, "apply", "-auto-approve", "-bootstrap", s.kafka.Address(1))
-	}
-	awaitACLs := func(want int) {
-		wait.Until(t, "the ACLs are as expected", func() bool {
-			access, err := s.client.Access(t.Context())
-			require.NoError(t, err)
-			return len(access.ACLs) == want
-		})
-	}
-	topics := newTopic("a", 1) + newTopic("b", 1)
-	run(exitDone, topics+shopReadsBoth+billingReadsB)
-	assert.Contains(t, run(exitError, topics+monitorsCluster), "allow_cluster_lockout")
-	assert.Contains(t, run(exitPartWay, topics+shopIsAbsent), mayOpenA)
-	awaitACLs(2)
-	run(exitDone, shopIsAbsent+`absent_topic "a" {}`)
-	awaitACLs(1)
-	run(exitDone, `absent_principal "User:billing" {}`+"\n"+`ignore_warning "last_acl" {}`)
-	awaitACLs(0)
-}

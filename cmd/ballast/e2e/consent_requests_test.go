@@ -14,8 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply/journal"
-	"ballast/config/diag"
-	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
 	"ballast/state/sandbox"
@@ -45,22 +43,7 @@ func applyAskingFor(targets ...string) string {
 // any other. It returns the questions, and the diagnostics of the plan that has run.
 func (b *branch) answer(deletes bool, code int, hcl string, targets ...string) string {
 	b.Helper()
-	b.write("main.hcl", hcl)
-	var said []string
-	applied, err := workflow.Apply(b.Context(), workflow.Options{Dir: b.dir, Targets: targets}, workflow.ApplyRequest{
-		Confirm: func(question string) error {
-			said = append(said, question)
-			return nil
-		},
-		ConfirmLoss: func(q workflow.LossQuestion) (bool, error) {
-			said = append(said, "Delete "+q.Losses+"?")
-			return deletes, nil
-		},
-	})
-	require.NoError(b, err)
-	said = append(said, lists.Map(applied.Plan.Diagnostics, diag.Diagnostic.FullDetail)...)
-	require.EqualValues(b, code, applied.Exit, said)
-	return strings.Join(said, "\n")
+	return b.repository().Answer(deletes, code, hcl, targets...)
 }
 
 func (b *branch) savePlan(flags ...string) (file string) {

@@ -10,8 +10,6 @@ import (
 
 	"ballast/state"
 	"ballast/state/sandbox"
-	"ballast/test/realkafka"
-	"ballast/test/wait"
 )
 
 // resetConfigs returns the configs that requests have reset.
@@ -55,30 +53,4 @@ func TestARefusedDeletionPutsTheLimitsBack(t *testing.T) {
 	b.applyFiles(exitPartWay, "", aIsAbsent, "-target", "topic.a")
 	require.NotEmpty(t, b.resetConfigs())
 	b.checkConfig("a", state.RetentionMs, anHour)
-}
-
-// Without the reset, the restarted broker shows the deleted topic's retention for the new topic.
-func TestANewTopicGetsNoLimitOfADeletedOneOnRealKafka(t *testing.T) {
-	realkafka.Require(t)
-	s := &diskStory{story: newStoryOn(t, realkafka.Options{Brokers: 2, Racks: 1})}
-	orders := func(lines ...string) string {
-		return topicWith("orders", append(lines, "partitions = 1", "replicas { pin = { 0 = [2] } }")...)
-	}
-	for _, hcl := range []string{orders(retentionOf("1h")), `absent_topic "orders" {}`, orders()} {
-		s.configure("defaults { replication_factor = 1 }\n" + hcl)
-		s.ballast(exitDone, "apply", "-auto-approve")
-	}
-	require.NoError(t, s.kafka.Stop(2))
-	require.NoError(t, s.kafka.Restart(2))
-	var shown state.ConfigValue
-	wait.Until(t, "the broker leads the topic, and shows its retention", func() bool {
-		if meta, err := s.client.Metadata(t.Context(), nil); err != nil || meta.Topic("orders").FirstLeaderless() >= 0 {
-			return false
-		}
-		resource := []state.ConfigResource{{Type: state.TopicResource, Name: "orders"}}
-		values, errs := s.client.ConfigsFrom(t.Context(), 2, resource, []string{state.RetentionMs})
-		shown = values[0][state.RetentionMs]
-		return errs[0] == nil
-	})
-	assert.Equal(t, state.WeekMs, shown.Value)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/cmd/ballast/e2e/internal/e2etest"
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/slow"
@@ -114,7 +115,7 @@ func TestUnreadACLsDoNotPassForDeclaredOnes(t *testing.T) {
 }
 
 func TestTheUsersOfTheGuideToCIAreNotMentionedInDrift(t *testing.T) {
-	users := fileOfTheGuideToCI("ballast-users.hcl")
+	users := e2etest.FileOfTheGuideToCI(t, "ballast-users.hcl")
 	node := state.ACL{Principal: "User:node", Resource: state.WholeCluster, Operation: state.OpClusterAction, Host: "*"}
 	b := newBranch(t, users, node)
 	b.write("cluster.hcl", strings.Replace(read(filepath.Join(b.dir, "cluster.hcl")), `"local"`, `"kafka"`, 1))

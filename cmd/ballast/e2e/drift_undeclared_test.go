@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/cmd/ballast/e2e/internal/e2etest"
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/given"
@@ -72,31 +73,17 @@ func together(all ...func(*state.Snapshot)) func(*state.Snapshot) {
 	}
 }
 
-// advice is a remedy as it is printed.
-type advice struct {
-	// file is a new file in the folder that the remedy names.
-	file, hcl string
-	command   []string
-}
-
 // adviceIn returns the first remedy with a purpose. It must declare whole blocks, if anything.
-func adviceIn(t *testing.T, report, purpose string) (a advice) {
-	t.Helper()
-	start := strings.ReplaceAll(regexp.QuoteMeta(purpose), " ", `\s+`)
-	const declaration = `(?:,\s+declare(?:\s+this\s+in\s+(?:(\S+/)|the\s+top\s+folder))?:( .+|(?:\n +(?:[a-z_]+ +[="{]|"|\}).*)+))`
-	m := regexp.MustCompile(start + `(?:` + declaration + `(?:\s+Then run: (.+))?|: (.+))`).FindStringSubmatch(report)
-	require.NotNil(t, m, "no advice %q in:\n%s", purpose, report)
-	return advice{file: m[1] + "advice.hcl", hcl: m[2], command: strings.Fields(strings.ReplaceAll(m[3]+m[4], "'", ""))}
-}
+var adviceIn = e2etest.AdviceIn
 
 // followDeclaring follows a remedy of drift that needs none of Kafka's tools.
 func (b *branch) followDeclaring(purpose string) {
 	b.Helper()
 	a := adviceIn(b.T, b.ballast(exitChanges, purpose, "drift", "-include", "undeclared"), purpose)
-	b.write(a.file, a.hcl)
-	if len(a.command) > 0 {
-		require.Equal(b, "ballast", a.command[0])
-		args := a.command[1 : len(a.command)-1]
+	b.write(a.File, a.HCL)
+	if len(a.Command) > 0 {
+		require.Equal(b, "ballast", a.Command[0])
+		args := a.Command[1 : len(a.Command)-1]
 		if args[0] == "apply" {
 			args = append(args, "-auto-approve")
 		}
@@ -181,8 +168,8 @@ func TestTheAdviceEndsWhatIsUndeclared(t *testing.T) {
 func TestNoAdviceRevokesAnACLThatItDoesNotName(t *testing.T) {
 	b := importTeams(t, addingACLs(readACL("User:shop", "*"), readACL("User:shop", "of-no-team")))
 	undo := adviceIn(t, b.ballast(exitChanges, "1 difference", "drift"), "To undo it")
-	assert.Empty(t, undo.hcl)
-	assert.Contains(t, strings.Join(undo.command, " "), "--remove --topic * --resource-pattern-type literal")
+	assert.Empty(t, undo.HCL)
+	assert.Contains(t, strings.Join(undo.Command, " "), "--remove --topic * --resource-pattern-type literal")
 }
 
 func TestABrokersOverrideIsRemovedOnlyWithoutALoss(t *testing.T) {

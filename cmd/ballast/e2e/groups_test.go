@@ -3,16 +3,16 @@ package e2e
 import (
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/cmd/ballast/e2e/internal/e2etest"
+	"ballast/cmd/ballast/e2e/internal/hcltext"
 	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -34,9 +34,7 @@ const (
 )
 
 // groupWith returns a group block with the given lines in its config.
-func groupWith(name string, configs ...string) string {
-	return fmt.Sprintf("group %q {\nconfig = {\n%s\n}\n}\n", name, strings.Join(configs, "\n"))
-}
+var groupWith = hcltext.Group
 
 func limitOf(n int) string { return fmt.Sprintf("%q = %d", deliveryLimit, n) }
 
@@ -49,15 +47,8 @@ func deadLetterTopic(name string, configs ...string) string {
 
 func queueKey(name string) plans.Key { return plans.ValueKey(state.GroupEntity(queueName), name) }
 
-var hclExample = regexp.MustCompile("(?s)```hcl\n(.*?)```")
-
 // guideBlock returns the example of the guide for access that contains a text.
-func guideBlock(t *testing.T, text string) string {
-	examples := hclExample.FindAllStringSubmatch(read("../../../docs/guides/access.md"), -1)
-	i := slices.IndexFunc(examples, func(m []string) bool { return strings.Contains(m[1], text) })
-	require.GreaterOrEqual(t, i, 0, "the guide has no example with %s", text)
-	return examples[i][1]
-}
+var guideBlock = e2etest.GuideBlock
 
 // newQueues returns a branch with the teams pay and mail. The cluster starts with the given group configs, or none.
 func newQueues(t *testing.T, groups *state.ValueSet) *branch {

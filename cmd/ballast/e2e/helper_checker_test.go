@@ -1,15 +1,13 @@
 package e2e
 
 import (
-	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"ballast/cmd/ballast/e2e/internal/e2etest"
 	"ballast/state/sandbox"
 	"ballast/test/checker"
 	"ballast/test/checker/harness"
@@ -37,13 +35,7 @@ func (m withCheckers) Run() int {
 }
 
 // buildOnce builds the program into the directory of the checkers, which is removed after the tests.
-var buildOnce = sync.OnceValues(func() (string, error) {
-	program := filepath.Join(string(checkers()), "ballast")
-	if out, err := exec.Command("go", "build", "-o", program, "ballast/cmd/ballast").CombinedOutput(); err != nil {
-		return "", fmt.Errorf("go build: %w\n%s", err, out)
-	}
-	return program, nil
-})
+var buildOnce = sync.OnceValues(func() (string, error) { return e2etest.Build(string(checkers())) })
 
 // builtProgram returns the path of the program as users run it, without a checker.
 func builtProgram(t *testing.T) string {

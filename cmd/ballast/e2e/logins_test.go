@@ -7,7 +7,6 @@ import (
 	"crypto/sha512"
 	"encoding/base64"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"io/fs"
 	"os"
@@ -22,6 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/cmd/ballast/e2e/internal/e2etest"
+	"ballast/cmd/ballast/e2e/internal/hcltext"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
@@ -33,21 +34,12 @@ const bothMechanisms = `mechanisms = ["SCRAM-SHA-256", "SCRAM-SHA-512"]`
 var loginKey = plans.ValueKey(state.LoginOf("User:app"), state.ScramSHA512)
 
 // loginOf returns a scram_credential block with further lines.
-func loginOf(user, version string, lines ...string) string {
-	return blockWith(`scram_credential "User:`+user+`"`, append(lines, "password_version = "+version)...)
-}
+var loginOf = hcltext.Login
 
 // passwordOf returns the password that the tests use for a key such as "app.1".
-func passwordOf(key string) string { return "never-say-it äß✓ #" + key }
+var passwordOf = e2etest.PasswordOf
 
-func passwordsFor(keys ...string) string {
-	passwords := map[string]string{}
-	for _, key := range keys {
-		passwords[key] = passwordOf(key)
-	}
-	text, _ := json.Marshal(passwords)
-	return string(text)
-}
+var passwordsFor = e2etest.PasswordsFor
 
 // keepPasswords gives each later apply exactly these passwords.
 func (b *branch) keepPasswords(keys ...string) {

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ballast/cmd/ballast/e2e/internal/hcltext"
 	"ballast/config/schema"
 	"ballast/internal/lists"
 	"ballast/internal/wildcard"
@@ -67,9 +68,7 @@ var unmerged = map[string]string{
 	"broker.rack":        "it states a fact about a broker that is down, which each run reads from its own commit",
 }
 
-func blockWith(header string, lines ...string) string {
-	return header + " {\n" + strings.Join(lines, "\n") + "\n}\n"
-}
+var blockWith = hcltext.Block
 
 const twoSites = `
 	site "east" { racks = ["r1"] }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ballast/cmd/ballast/e2e/internal/hcltext"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/test/slow"
@@ -19,12 +20,7 @@ func aWithFactor(factor int, lines ...string) string {
 	return topicWith("a", append(lines, fmt.Sprint("replication_factor = ", factor), "replicas { brokers = [1, 2, 3] }")...)
 }
 
-func defaultsOf(minISR int, retention string) string {
-	return fmt.Sprintf(`broker_defaults {
-		config = { "min.insync.replicas" = %d, "log.retention.ms" = %q }
-	}
-	`, minISR, retention)
-}
+var defaultsOf = hcltext.Defaults
 
 // newAppliedBranch is like newBranch, and also applies hcl.
 func newAppliedBranch(t *testing.T, hcl string) *branch {

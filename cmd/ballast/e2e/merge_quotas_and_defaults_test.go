@@ -3,7 +3,6 @@ package e2e
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"os"
 	"path/filepath"
@@ -17,6 +16,7 @@ import (
 
 	"ballast/apply"
 	"ballast/apply/event"
+	"ballast/cmd/ballast/e2e/internal/hcltext"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/kafka"
@@ -58,25 +58,11 @@ func (b *branch) reviewOf(code int, says, hcl string) string {
 	return b.ballast(code, says, "plan", "-base", "HEAD~1")
 }
 
-func quotaOf(rate string) string {
-	return fmt.Sprintf("quota \"User:app\" { producer_byte_rate = %q }\n", rate)
-}
+var quotaOf = hcltext.Quota
 
 // defaultsWith returns a broker_defaults block with the given configs and further lines. The block always
 // declares min ISR, because the embedded cluster has a default for it that cannot be reset.
-func defaultsWith(configs string, lines ...string) string {
-	if !strings.Contains(configs, state.MinISRConfig) {
-		configs += "\n\"min.insync.replicas\" = 1"
-	}
-	return fmt.Sprintf(`
-		broker_defaults {
-			config = {
-				%s
-			}
-			%s
-		}
-	`, configs, strings.Join(lines, "\n"))
-}
+var defaultsWith = hcltext.DefaultsWith
 
 const (
 	defaultOfOneDay = `"log.retention.ms" = "1d"`

@@ -10,27 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ballast/config"
-	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/given"
-	"ballast/test/realkafka"
 )
-
-// Before Kafka 4.0, the stopped broker has no rack. `make test-versions` covers that.
-func TestAnImportKeepsTheRackRuleDuringARestartOnRealKafka(t *testing.T) {
-	realkafka.Require(t)
-	s := newStoryOn(t, realkafka.Options{Brokers: 4, Racks: 3})
-	s.createTopic(state.NewTopic{Name: "orders", Assignments: [][]state.BrokerID{{1, 3, 4}, {4, 2, 3}}})
-	require.NoError(t, s.kafka.Stop(4))
-	s.awaitDown(4)
-	out := s.ballast(exitDone, "import", "-bootstrap", s.kafka.Address(1))
-	assert.Contains(t, out, "Broker 4 is down")
-	assert.NotContains(t, read(filepath.Join(s.dir, "topics.hcl")), "rack_spread")
-
-	require.NoError(t, s.kafka.Restart(4))
-	s.awaitInSync()
-	s.ballast(exitDone, "drift")
-}
 
 func TestANewJournalFollowsTheBrokerBlocks(t *testing.T) {
 	t.Parallel()

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ballast/cmd/ballast/e2e/internal/e2etest"
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/given"
@@ -145,15 +146,7 @@ var clusterFlag = regexp.MustCompile(` -cluster \S+`)
 // printedRemedy returns the lines and the command that follow a purpose in the output. Only the words before the colon
 // can be wrapped.
 func printedRemedy(purpose string, o outcome) (lines, command string) {
-	start := strings.ReplaceAll(regexp.QuoteMeta(purpose), " ", `\s+`)
-	const oneLine, moreLines = ` [^\n]+`, `(?:\n +(?:[a-z_]+ +[="{]|"[a-z.]+" =|\})[^\n]*)+`
-	m := regexp.MustCompile(start + `(?:,\s+declare(?:\s+this\s+in\s(?:[^:]|:\S)+)?:(` + oneLine + `|` + moreLines +
-		`)(?:\s+Then run: ([^\n]+))?|: +(ballast [^\n]+))(\s+Then run: [^\n]+)?`).
-		FindStringSubmatch(o.out + o.errOut)
-	if m == nil {
-		return "", ""
-	}
-	return m[1], m[2] + m[3] + m[4]
+	return e2etest.PrintedRemedy(purpose, o.out+o.errOut)
 }
 
 // followCommand runs a printed command, and confirms its question. The command must name the configuration's folder.

@@ -27,14 +27,7 @@ const retentionIsLimited = `policy "limited" {
 // reviewLive is like reviewOf, but ignores how the output is wrapped. A text that begins with "!" must not appear.
 func (b *branch) reviewLive(code int, hcl string, texts ...string) {
 	b.Helper()
-	out := b.reviewOf(code, "", hcl)
-	for _, text := range texts {
-		if text, isUnwanted := strings.CutPrefix(text, "!"); isUnwanted {
-			require.NotContains(b, unwrapped(out), text)
-		} else {
-			require.Contains(b, unwrapped(out), text)
-		}
-	}
+	b.repository().ReviewLive(code, hcl, texts...)
 }
 
 func TestTheAdviceForAConflictWorks(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"flag"
 	"os"
-	"os/exec"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/stretchr/testify/require"
 
+	"ballast/cmd/ballast/e2e/internal/e2etest"
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/slow"
@@ -132,14 +132,10 @@ var inProcess sync.Mutex
 // is much cheaper than starting one. apply gets its own process, because it would hold inProcess for too
 // long.
 func ballast(args ...string) (code int, out, errOut string) {
-	var stdout, stderr bytes.Buffer
 	if args[0] == "apply" {
-		cmd := exec.Command(os.Args[0], args...)
-		cmd.Stdout = &stdout
-		cmd.Stderr = &stderr
-		cmd.Run()
-		return cmd.ProcessState.ExitCode(), stdout.String(), stderr.String()
+		return e2etest.ProcessOf(os.Args[0])(args...)
 	}
+	var stdout, stderr bytes.Buffer
 	inProcess.Lock()
 	defer inProcess.Unlock()
 	code = tested.Run(append([]string{"ballast"}, args...), strings.NewReader(""), &stdout, &stderr)

@@ -9,20 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/cmd/ballast/e2e/internal/hcltext"
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/given"
 )
 
 // onlyUnused returns the example policy about deletions, which exempts the topics in an HCL list.
-func onlyUnused(exempt string) string {
-	return `
-		policy "delete only unused topics" {
-			condition     = !contains(change.risks, "deleted_topic_in_use") || contains(` + exempt + `, topic.name)
-			error_message = "It may be in use."
-		}
-	`
-}
+var onlyUnused = hcltext.OnlyUnused
 
 // failingGroup makes the offsets of one group unreadable.
 func failingGroup(name string, err *kerr.Error) sandbox.Fault {

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ballast/cmd/ballast/e2e/internal/hcltext"
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/slow"
@@ -31,10 +31,7 @@ func atNoon(r *remote) { r.declareIn("", noonWindow) }
 const copiesOrders = `topic "orders" { replication_factor = 4 }`
 
 // windowIn returns a window block that opens and closes at the given times from now.
-func windowIn(opens, closes time.Duration) string {
-	at := func(d time.Duration) string { return time.Now().UTC().Add(d).Format("15:04") }
-	return fmt.Sprintf("window {\nfrom = %q\nto = %q\ntime_zone = \"UTC\"\n}\n", at(opens), at(closes))
-}
+var windowIn = hcltext.Window
 
 // withClosedWindow adds a window that opens in three hours to the apply block of a file.
 func withClosedWindow(hcl string) string {

@@ -1,0 +1,67 @@
+package e2etest
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/jsonschema-go/jsonschema"
+	"github.com/stretchr/testify/require"
+)
+
+// ReadDoc returns a file in the folder docs, such as "guides/access.md". It works from any folder of the module.
+func ReadDoc(t *testing.T, name string) string {
+	t.Helper()
+	root, err := os.Getwd()
+	require.NoError(t, err)
+	for {
+		if _, err := os.Stat(filepath.Join(root, "go.mod")); err == nil {
+			break
+		}
+		require.NotEqual(t, root, filepath.Dir(root), "the test runs outside of the module")
+		root = filepath.Dir(root)
+	}
+	text, err := os.ReadFile(filepath.Join(root, "docs", name))
+	require.NoError(t, err)
+	return string(text)
+}
+
+// FileOfTheGuideToCI returns the example in docs/ci.md that begins with the name of a file.
+func FileOfTheGuideToCI(t *testing.T, name string) string {
+	return regexp.MustCompile("(?s)# kafka/" + name + "(.*?)```").FindStringSubmatch(ReadDoc(t, "ci.md"))[1]
+}
+
+var hclExample = regexp.MustCompile("(?s)```hcl\n(.*?)```")
+
+// GuideBlock returns the example of the guide for access that contains a text.
+func GuideBlock(t *testing.T, text string) string {
+	examples := hclExample.FindAllStringSubmatch(ReadDoc(t, "guides/access.md"), -1)
+	i := slices.IndexFunc(examples, func(m []string) bool { return strings.Contains(m[1], text) })
+	require.GreaterOrEqual(t, i, 0, "the guide has no example with %s", text)
+	return examples[i][1]
+}
+
+// SchemaOf returns the JSON schema of a kind of document, such as "plan".
+func SchemaOf(t *testing.T, name string) *jsonschema.Resolved {
+	t.Helper()
+	var s jsonschema.Schema
+	require.NoError(t, json.Unmarshal([]byte(ReadDoc(t, "schemas/"+name+".schema.json")), &s), name)
+	resolved, err := s.Resolve(nil)
+	require.NoError(t, err, name)
+	return resolved
+}
+
+// CheckSchema checks that a document matches its schema.
+func CheckSchema(t *testing.T, s *jsonschema.Resolved, what, document string) {
+	t.Helper()
+	var doc any
+	err := json.Unmarshal([]byte(document), &doc)
+	if err == nil {
+		err = s.Validate(doc)
+	}
+	require.NoError(t, err, what)
+}
