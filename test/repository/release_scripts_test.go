@@ -28,14 +28,18 @@ func runInProject(t *testing.T, files map[string]string, line string) string {
 func TestAReleaseNamesItsImageInLowerCase(t *testing.T) {
 	out := runInProject(t, map[string]string{
 		"go.mod":       "module ballast\n",
-		"README.md":    "`OLD/ballast@v0.0.1` `HOST/ballast:v0.0.1`\n",
+		"README.md":    "",
 		"SECURITY.md":  "",
 		"CHANGELOG.md": "## Next, not released\n",
 
+		"examples/kubernetes/README.md":  "- uses: OLD/ballast@v0.0.1\n",
+		"examples/kubernetes/apply.yaml": "image: HOST/ballast:v0.0.1\n",
+
 		"cmd/ballast/internal/command/version.go": "package command\n\nvar (\n\tversion = \"0.0.1\"\n)\n",
 	}, `git init -q; git add -A; git -c user.name=test -c user.email=test@localhost commit -qm all
-		.github/prepare-release.sh Acme example.com/Acme/ballast 1.2.3 example.com/Acme; cat README.md`)
-	assert.Contains(t, out, "`Acme/ballast@v1.2.3` `example.com/acme/ballast:v1.2.3`")
+		.github/prepare-release.sh Acme example.com/Acme/ballast 1.2.3 example.com/Acme; cat examples/kubernetes/*`)
+	assert.Contains(t, out, "uses: Acme/ballast@v1.2.3")
+	assert.Contains(t, out, "image: example.com/acme/ballast:v1.2.3")
 }
 
 func TestTheThirdPartyFileHasTheLicencesOfSubfolders(t *testing.T) {
