@@ -22,7 +22,7 @@ picture() {
 "$work/ballast" plan -snapshot examples/demo/cluster.json -format html examples/demo > "$work/plan.html" 2>/dev/null
 picture "$work/plan.html" plan 1000 950
 
-# The review of a pull request with the changes of the quickstart, against an embedded cluster.
+# The review of a pull request with the README's edit, against the quickstart's cluster.
 mkfifo "$work/address"
 "$work/ballast" sandbox -snapshot examples/quickstart/snapshot.json > "$work/address" 2> /dev/null &
 read -r bootstrap < "$work/address"
@@ -32,20 +32,14 @@ commit() {
   git -C "$work/kafka" -c user.name=ballast -c user.email=ballast@example.com commit --quiet --message "$1"
 }
 sed "s/localhost:9092/${bootstrap%%,*}/" examples/quickstart/cluster.hcl > "$work/kafka/cluster.hcl"
-cat > "$work/kafka/topics.hcl" << 'END'
-topic "orders" {
-  partitions          = 6
-  replication_factor  = 2
-  min_insync_replicas = 1
-}
-topic "payments" { partitions = 6 }
-END
-commit "Adopt the topics"
+edited=$(sed -n '/^topic "orders"/,/^}/p' README.md)
+sed -E 's/[0-9]+ # was //' <<< "$edited" > "$work/kafka/topics.hcl"
+commit "Adopt the topic"
 "$work/ballast" apply -auto-approve "$work/kafka" > /dev/null 2>&1
-cp examples/quickstart/topics.hcl "$work/kafka"
-commit "Change the topics"
+echo "$edited" > "$work/kafka/topics.hcl"
+commit "Change the topic"
 {
   cat docs/images/comment.html
   "$work/ballast" plan -base HEAD~1 -format markdown "$work/kafka" 2> /dev/null | cmark-gfm --unsafe
 } > "$work/review.html"
-picture "$work/review.html" review 780 414
+picture "$work/review.html" review 780 200

@@ -161,17 +161,29 @@ func startSandbox(t *testing.T, file string) *sandbox.Sandbox {
 	return box
 }
 
-// TestReadmeShowsARealPlanAndRun compares the output in README.md with that of a rehearsal.
-func TestReadmeShowsARealPlanAndRun(t *testing.T) {
+// TestReadmeShowsARealReviewAndRun makes the README's edit on the quickstart's cluster, as docs/images/pictures.sh
+// does. If the review no longer matches the text of its picture, run that script, too.
+func TestReadmeShowsARealReviewAndRun(t *testing.T) {
 	t.Parallel()
-	const dir = "../../../examples/quickstart"
-	excerpts := regexp.MustCompile("(?s)```text\n(.*?)```").FindAllStringSubmatch(read("../../../README.md"), -1)
-	_, plan, _ := ballast("plan", "-snapshot", dir+"/snapshot.json", dir)
-	checkExcerpt(t, plan, excerpts[0][1])
-	assert.LessOrEqual(t, strings.Count(plan, "\n"), 35)
-	_, result, log := ballast("apply", "-sandbox", dir+"/snapshot.json", dir)
+	find := func(pattern string) string {
+		match := regexp.MustCompile(pattern).FindStringSubmatch(read("../../../README.md"))
+		require.NotNil(t, match, pattern)
+		return match[1]
+	}
+	const example = "../../../examples/quickstart/"
+	edited := find("(?s)```hcl\n(.*?)```")
+	bootstrap := "-bootstrap=" + startSandbox(t, example+"snapshot.json").Bootstrap()[0]
+	b := newRepository(t)
+	b.write("cluster.hcl", read(example+"cluster.hcl"))
+	b.commit(regexp.MustCompile(`\d+ # was `).ReplaceAllString(edited, ""))
+	b.ballast(exitDone, "", "apply", "-auto-approve", bootstrap)
+	b.commit(edited)
+
+	review := b.ballast(exitDone, "", "plan", "-base", "HEAD~1", "-format", "markdown", bootstrap)
+	checkExcerpt(t, review, find(`review-light\.png".* alt="(.*)"`))
+	_, result, log := ballast("apply", "-sandbox", example+"snapshot.json", b.dir)
 	times := regexp.MustCompile(`\d\d:\d\d:\d\d|in \d+s|Done`)
-	checkExcerpt(t, log+result, times.ReplaceAllString(excerpts[1][1], "…"))
+	checkExcerpt(t, log+result, times.ReplaceAllString(find("(?s)```text\n(.*?)```"), "…"))
 }
 
 // checkExcerpt checks that a document quotes real output. "…" stands for any text, and spaces do not matter.
