@@ -40,7 +40,7 @@ func (r *pageRunner) obey(words []string) error {
 	case name == "scene" && n == 1:
 		r.beginScene(args[0])
 	case name == "cluster" && n == 1:
-		r.startCluster(args[0], "")
+		return r.startDeclaredCluster(args[0])
 	case name == "cluster" && n == 2:
 		r.startCluster(args[0], args[1])
 	case name == "replace" && n == 2:
@@ -86,24 +86,45 @@ func (r *pageRunner) interrupt() error {
 	return err
 }
 
+// emptyClusterBlock marks the place in a scene's files that gets the address of a sandbox.
+const emptyClusterBlock = `cluster "prod" {}`
+
 // beginScene changes to a new directory with the files of an archive in testdata/manual.
 func (r *pageRunner) beginScene(name string) {
 	archive, err := txtar.ParseFile("testdata/manual/" + name + ".txtar")
 	require.NoError(r.t, err)
-	r.pageScene = pageScene{dir: r.t.TempDir()}
+	r.pageScene = pageScene{dir: r.t.TempDir(), clusterBlock: emptyClusterBlock}
 	for _, file := range archive.Files {
 		r.write(file.Name, string(file.Data))
+		if strings.HasSuffix(file.Name, ".hcl") && strings.Contains(string(file.Data), emptyClusterBlock) {
+			r.clusterFiles = append(r.clusterFiles, file.Name)
+		}
 	}
 }
 
-// startCluster starts a sandbox from a snapshot. The page reaches it by an address or, without one, by default.
+func (r *pageRunner) startSandbox(file string) {
+	snapshot := snapshotfile.Read(r.t, filepath.Join(r.dir, file))
+	r.box = startChecked(r.t, sandbox.Options{Snapshot: snapshot, Speed: 1000})
+}
+
+// startCluster starts a sandbox from a snapshot. The page's commands reach it by an address.
 func (r *pageRunner) startCluster(file, address string) {
-	r.box = startChecked(r.t, sandbox.Options{Snapshot: snapshotfile.Read(r.t, filepath.Join(r.dir, file)), Speed: 1000})
-	if address == "" {
-		r.bootstrap = strings.Join(r.box.Bootstrap(), ",")
-	} else {
-		r.replacements = append(r.replacements, [2]string{address, r.box.Bootstrap()[0]})
+	r.startSandbox(file)
+	r.replacements = append(r.replacements, [2]string{address, r.box.Bootstrap()[0]})
+}
+
+// startDeclaredCluster starts a sandbox from a snapshot, and writes its addresses into the scene's cluster blocks.
+func (r *pageRunner) startDeclaredCluster(file string) error {
+	if r.clusterFiles == nil {
+		return fmt.Errorf("the scene has no block %s: add one, or give the cluster an address", emptyClusterBlock)
 	}
+	r.startSandbox(file)
+	block := `cluster "prod" { bootstrap = ["` + strings.Join(r.box.Bootstrap(), `", "`) + `"] }`
+	for _, name := range r.clusterFiles {
+		r.write(name, strings.Replace(r.read(name), r.clusterBlock, block, 1))
+	}
+	r.clusterBlock = block
+	return nil
 }
 
 // shiftWindow makes the window of a file, which must be in Berlin's zone, open at a time from now for eight hours.

@@ -36,9 +36,11 @@ type pageRunner struct {
 // pageScene is everything that the instruction "scene" begins again.
 type pageScene struct {
 	dir string
-	// box is the cluster that was started last, and bootstrap the value of BALLAST_BOOTSTRAP.
-	box       *sandbox.Sandbox
-	bootstrap string
+	// box is the cluster that was started last.
+	box *sandbox.Sandbox
+	// clusterFiles are the scene's files that get a sandbox's addresses, and clusterBlock is their cluster block now.
+	clusterFiles []string
+	clusterBlock string
 	// replacements has pairs of a text in the page's commands, and the text to type instead.
 	replacements [][2]string
 	// editedFile is the file of the last diff.
@@ -216,10 +218,11 @@ func (r *pageRunner) start(c shownCommand, answer string) *runningCommand {
 	return &runningCommand{shownCommand: c, cmd: cmd, pipe: bufio.NewReader(pipe)}
 }
 
-// environment has only what the tests need, so that the variables of a user or a CI job change no output.
+// environment has only what the tests need, so that the variables of a user or a CI job change no output. It has no
+// BALLAST_BOOTSTRAP, because readers have none: a command must find its cluster in its flags or its files.
 func (r *pageRunner) environment() []string {
 	env := []string{
-		"HOME=" + filepath.Join(r.dir, "home"), "BALLAST_BOOTSTRAP=" + r.bootstrap,
+		"HOME=" + filepath.Join(r.dir, "home"),
 		"GIT_AUTHOR_NAME=test", "GIT_AUTHOR_EMAIL=test@example.com",
 		"GIT_COMMITTER_NAME=test", "GIT_COMMITTER_EMAIL=test@example.com",
 	}
