@@ -37,8 +37,8 @@ const (
 `
 )
 
-// theGuideToCILocksNoClientOut follows docs/ci.md on an open cluster, under a producer and a consumer without ACLs. The
-// brokers and ballast are super users.
+// theGuideToCILocksNoClientOut follows those guides on an open cluster, under a producer and a consumer without ACLs.
+// The brokers and ballast are super users.
 func theGuideToCILocksNoClientOut(t *testing.T, s *story) {
 	apply := func(exit int) string {
 		return e2etest.Unwrapped(s.ballast(exit, "apply", "-auto-approve", "-bootstrap", s.kafka.Address(1)))

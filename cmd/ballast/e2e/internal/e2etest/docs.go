@@ -30,9 +30,11 @@ func ReadDoc(t *testing.T, name string) string {
 	return string(text)
 }
 
-// FileOfTheGuideToCI returns the example in docs/ci.md that begins with the name of a file.
+// FileOfTheGuideToCI returns the example that begins with the name of a file. It is in docs/ci.md, or in the guide that
+// this page names for an open cluster.
 func FileOfTheGuideToCI(t *testing.T, name string) string {
-	return regexp.MustCompile("(?s)# kafka/" + name + "(.*?)```").FindStringSubmatch(ReadDoc(t, "ci.md"))[1]
+	guides := ReadDoc(t, "ci.md") + ReadDoc(t, "guides/turn-on-acls.md")
+	return regexp.MustCompile("(?s)# kafka/" + name + "(.*?)```").FindStringSubmatch(guides)[1]
 }
 
 var hclExample = regexp.MustCompile("(?s)```hcl\n(.*?)```")
