@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,6 +12,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
+
+	"ballast/cmd/ballast/e2e/internal/e2etest"
+	"ballast/state"
 )
 
 // pages returns the text of all Markdown pages, by file.
@@ -73,4 +77,59 @@ func anchors(page string) (names []string) {
 		names = append(names, strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(heading[1]), ""), " ", "-"))
 	}
 	return names
+}
+
+// iamPolicies returns what each policy in the guide to MSK allows, such as "ReadData on topic ballast-journal".
+func iamPolicies(t *testing.T) (policies [][]string) {
+	t.Helper()
+	arn := regexp.MustCompile(`^arn:aws:kafka:REGION:ACCOUNT:(cluster|topic|group)/NAME/UUID/?(.*)$`)
+	blocks := regexp.MustCompile("(?s)```json\n(.*?)```")
+	for _, block := range blocks.FindAllStringSubmatch(read("../../../docs/guides/msk.md"), -1) {
+		var policy struct {
+			Statement []struct {
+				Action   []string
+				Resource string
+			}
+		}
+		require.NoError(t, json.Unmarshal([]byte(block[1]), &policy))
+		var allowed []string
+		for _, s := range policy.Statement {
+			resource := arn.FindStringSubmatch(s.Resource)
+			require.NotNil(t, resource, s.Resource)
+			for _, action := range s.Action {
+				allowed = append(allowed, strings.TrimPrefix(action, "kafka-cluster:")+" on "+resource[1]+" "+resource[2])
+			}
+		}
+		policies = append(policies, allowed)
+	}
+	return policies
+}
+
+func TestDocsAllowEachPermissionInAnIAMPolicy(t *testing.T) {
+	policies := iamPolicies(t)
+	require.Len(t, policies, 2)
+	reader, writer := policies[0], slices.Concat(policies...)
+	permissions := e2etest.DocumentedPermissions(t)
+	require.NotEmpty(t, permissions)
+	for _, row := range permissions {
+		permission := state.Permission{Operation: state.Operation(row.Operation)}
+		switch row.Kind {
+		case "topic":
+			permission.Topic = row.Name
+		case "group":
+			permission.Group = row.Name
+		}
+		allowed := writer
+		if row.Command == "plan" || row.Operation == "Read" && row.Kind == "topic" {
+			allowed = reader
+		}
+		advice := permission.GrantCommand(state.IAMIdentity)
+		actions := regexp.MustCompile(`kafka-cluster:(\w+)`).FindAllStringSubmatch(advice, -1)
+		require.NotEmpty(t, actions, advice)
+		for _, action := range actions {
+			onKind := action[1] + " on " + row.Kind + " "
+			assert.True(t, slices.Contains(allowed, onKind+row.Name) || slices.Contains(allowed, onKind+"*"),
+				"no policy has %s for %s", action[1], row)
+		}
+	}
 }

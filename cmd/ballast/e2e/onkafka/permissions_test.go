@@ -2,8 +2,6 @@ package onkafka
 
 import (
 	"fmt"
-	"os"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -13,41 +11,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/cmd/ballast/e2e/internal/e2etest"
 	"ballast/cmd/ballast/e2e/internal/hcltext"
 	"ballast/state"
 	"ballast/test/wait"
 )
 
-// documentedPermission is a row of the table of permissions in docs/guides/connect.md.
-type documentedPermission struct {
-	command, operation, kind, name string
-}
-
-func (r documentedPermission) String() string {
-	return fmt.Sprintf("%s on %s %s for %s", r.operation, r.kind, r.name, r.command)
-}
-
-func documentedPermissions(t *testing.T) (permissions []documentedPermission) {
-	doc, err := os.ReadFile("../../../../docs/guides/connect.md")
-	require.NoError(t, err)
-	row := regexp.MustCompile(`(?m)^\| (plan|apply|journal) \| (\w+) \| (topic|group|cluster)(?: (\S+))? \|`)
-	for _, m := range row.FindAllStringSubmatch(string(doc), -1) {
-		permissions = append(permissions, documentedPermission{m[1], m[2], m[3], m[4]})
-	}
-	return permissions
-}
-
-// acl returns the permission as an ACL of ballast's user.
-func (r documentedPermission) acl(s *story) *kadm.ACLBuilder {
+// aclOf returns a permission as an ACL of ballast's user.
+func (s *story) aclOf(r e2etest.Permission) *kadm.ACLBuilder {
 	s.Helper()
-	op, err := kmsg.ParseACLOperation(r.operation)
+	op, err := kmsg.ParseACLOperation(r.Operation)
 	require.NoError(s, err)
 	b := kadm.NewACLs().Allow("User:me").AllowHosts("*").Operations(op).ResourcePatternType(kadm.ACLPatternLiteral)
-	switch r.kind {
+	switch r.Kind {
 	case "topic":
-		return b.Topics(r.name)
+		return b.Topics(r.Name)
 	case "group":
-		return b.Groups(r.name)
+		return b.Groups(r.Name)
 	}
 	return b.Clusters()
 }
@@ -59,15 +39,15 @@ func documentedPermissionsAreEnoughAndNeeded(t *testing.T, s *story) {
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
 	admin := kadm.NewClient(client)
-	grant := func(r documentedPermission) {
+	grant := func(r e2etest.Permission) {
 		t.Helper()
-		done, err := admin.CreateACLs(t.Context(), r.acl(s))
+		done, err := admin.CreateACLs(t.Context(), s.aclOf(r))
 		require.NoError(t, err, "%+v", r)
 		require.NoError(t, done[0].Err, "%+v", r)
 	}
-	revoke := func(r documentedPermission) {
+	revoke := func(r e2etest.Permission) {
 		t.Helper()
-		done, err := admin.DeleteACLs(t.Context(), r.acl(s))
+		done, err := admin.DeleteACLs(t.Context(), s.aclOf(r))
 		require.NoError(t, err, "%+v", r)
 		require.Len(t, done, 1, "%+v", r)
 		require.Len(t, done[0].Deleted, 1, "%+v", r)
@@ -98,7 +78,7 @@ absent_topic "retired" {}
 
 	// says repeats a command until it has the given exit code and its output contains all words. One try is
 	// not enough, because the brokers learn of an ACL change at different times.
-	says := func(r documentedPermission, exit int, command []string, words ...string) {
+	says := func(r e2etest.Permission, exit int, command []string, words ...string) {
 		t.Helper()
 		var out string
 		defer func() { t.Logf("without %v:\n%s", r, out) }()
@@ -114,10 +94,10 @@ absent_topic "retired" {}
 			return cmd.ProcessState.ExitCode() == exit
 		})
 	}
-	permissions := documentedPermissions(t)
-	of := func(command string) (list []documentedPermission) {
+	permissions := e2etest.DocumentedPermissions(t)
+	of := func(command string) (list []e2etest.Permission) {
 		for _, r := range permissions {
-			if r.command == command {
+			if r.Command == command {
 				list = append(list, r)
 			}
 		}
@@ -138,11 +118,11 @@ absent_topic "retired" {}
 	for _, r := range of("plan") {
 		revoke(r)
 		exit := exitError
-		if r.kind == "group" || (r.kind == "cluster" && r.operation == "DescribeConfigs") {
+		if r.Kind == "group" || (r.Kind == "cluster" && r.Operation == "DescribeConfigs") {
 			// Without these permissions, plan only warns.
 			exit = exitDone
 		}
-		says(r, exit, []string{"plan"}, "needs "+r.operation)
+		says(r, exit, []string{"plan"}, "needs "+r.Operation)
 		grant(r)
 	}
 	for _, command := range []string{"apply", "journal"} {
@@ -152,7 +132,7 @@ absent_topic "retired" {}
 	}
 	for _, r := range of("apply") {
 		revoke(r)
-		says(r, exitError, []string{"apply", "-auto-approve"}, "Nothing was applied", "--operation "+r.operation+" --"+r.kind)
+		says(r, exitError, []string{"apply", "-auto-approve"}, "Nothing was applied", "--operation "+r.Operation+" --"+r.Kind)
 		grant(r)
 	}
 	snap, err := s.client.Snapshot(t.Context())
@@ -164,7 +144,7 @@ absent_topic "retired" {}
 	for _, r := range of("journal") {
 		revoke(r)
 		says(r, exitError, []string{"apply", "-auto-approve"},
-			"User:me --operation "+r.operation+" --"+r.kind+" ballast-journal")
+			"User:me --operation "+r.Operation+" --"+r.Kind+" ballast-journal")
 		grant(r)
 	}
 	wait.Until(s, "apply has all its permissions", func() bool {

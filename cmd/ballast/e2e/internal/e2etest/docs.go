@@ -2,6 +2,7 @@ package e2etest
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -35,6 +36,24 @@ func ReadDoc(t *testing.T, name string) string {
 func FileOfTheGuideToCI(t *testing.T, name string) string {
 	guides := ReadDoc(t, "ci.md") + ReadDoc(t, "guides/turn-on-acls.md")
 	return regexp.MustCompile("(?s)# kafka/" + name + "(.*?)```").FindStringSubmatch(guides)[1]
+}
+
+// Permission is a row of the table of permissions in docs/guides/connect.md.
+type Permission struct {
+	Command, Operation, Kind, Name string
+}
+
+func (p Permission) String() string {
+	return fmt.Sprintf("%s on %s %s for %s", p.Operation, p.Kind, p.Name, p.Command)
+}
+
+// DocumentedPermissions returns the rows of that table.
+func DocumentedPermissions(t *testing.T) (permissions []Permission) {
+	row := regexp.MustCompile(`(?m)^\| (plan|apply|journal) \| (\w+) \| (topic|group|cluster)(?: (\S+))? \|`)
+	for _, m := range row.FindAllStringSubmatch(ReadDoc(t, "guides/connect.md"), -1) {
+		permissions = append(permissions, Permission{m[1], m[2], m[3], m[4]})
+	}
+	return permissions
 }
 
 var hclExample = regexp.MustCompile("(?s)```hcl\n(.*?)```")
