@@ -76,7 +76,26 @@ func TestManualRunnerFindsMistakes(t *testing.T) {
 		"a diff without a match": {"```diff\n# a.hcl\n-one\n```", "a.hcl does not have"},
 		"an untried diff":        {"```diff\n# a.hcl\n+one\n```\n## Next", "no command has tried"},
 		"an early end":           {"<!-- test: background two -->\n```console\n$ echo one\n```", "ended before"},
+		"no block for a cluster": {"<!-- test: scene setup -->\n<!-- test: cluster prod.json -->", "has no block"},
 	} {
 		t.Run(name, func(t *testing.T) { assert.ErrorContains(t, followPage(t, test.page), test.says) })
 	}
+}
+
+func TestManualRunnerGivesCommandsNoAddress(t *testing.T) {
+	t.Parallel()
+	const (
+		scene  = "<!-- test: scene topics -->\n<!-- test: cluster prod.json -->\n"
+		status = "```console\n$ ballast status prod\n```"
+	)
+	t.Run("the directory has the address", func(t *testing.T) {
+		assert.NoError(t, followPage(t, scene+status))
+	})
+	t.Run("a command omits the directory", func(t *testing.T) {
+		assert.ErrorContains(t, followPage(t, scene+"```console\n$ ballast status\n```"), "exits with 1, not 0")
+	})
+	t.Run("an example overwrites the address", func(t *testing.T) {
+		const example = "```hcl\n# prod/cluster.hcl\ncluster \"prod\" {}\n```\n"
+		assert.ErrorContains(t, followPage(t, scene+example+status), "exits with 1, not 0")
+	})
 }
