@@ -23,7 +23,8 @@ func incompleteDrains(p *placedPlan) (found []Finding) {
 		mayBeExcluded := remaining.HasUndeclared && len(p.config.Unmanaged.Exclude) > 0
 		detail := joinSentences(
 			fmt.Sprintf("These topics will still have replicas on the broker: %s.", phrase.List("%q", remaining.All)),
-			sentenceIf(len(remaining.WithErrors) > 0, "Fix the errors of %s.", phrase.List("%q", remaining.WithErrors)),
+			sentenceIf(len(remaining.WithErrors) > 0, "Topics with errors cannot move: %s.",
+				phrase.List("%q", remaining.WithErrors)),
 			sentenceIf(mayBeExcluded, "Topics in unmanaged.exclude stay until you remove them from that list."),
 			outOfScopeAdvice(p.plan.Scope, remaining.OutOfScope))
 		f := p.aboutBroker("drain_incomplete", row.ID, fmt.Sprintf("Broker %d will not be empty", row.ID), detail)

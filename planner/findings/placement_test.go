@@ -171,7 +171,7 @@ func TestTheAdviceForAnIncompleteDrain(t *testing.T) {
 			false,
 			`To move undeclared topics to other brokers, too, declare: unmanaged { replicas = "drain" }`,
 		},
-		"with errors": {findings.RemainingTopics{WithErrors: a}, true, `Fix the errors of "a".`},
+		"with errors": {findings.RemainingTopics{WithErrors: a}, true, `Topics with errors cannot move: "a".`},
 		"outside of the target": {
 			findings.RemainingTopics{OutOfScope: a},
 			false,
