@@ -140,16 +140,10 @@ func countHandovers(p *plans.Plan) (handovers, leadersMovedTwice int) {
 	return handovers, leadersMovedTwice
 }
 
-// describeLowerBound returns a suffix that compares a planned number with the proven minimum, or "" if no minimum
-// is known.
+// describeLowerBound returns a suffix for a planned number that is the proven minimum, or "". A lower bound that the
+// plan misses is not shown, because it can be out of reach for every plan.
 func describeLowerBound(a plans.BoundedCount) string {
-	switch {
-	case a.LowerBound == a.Planned:
-		return ", the fewest possible"
-	case a.LowerBound > 0:
-		return fmt.Sprintf(", and any plan would need at least %d", a.LowerBound)
-	}
-	return ""
+	return noteIf(a.LowerBound == a.Planned, ", the fewest possible")
 }
 
 // withoutRepeatedMoves leaves out the moves and elections whose work an earlier demotion has done, so that the work is
