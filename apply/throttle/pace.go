@@ -223,11 +223,16 @@ func (r *Report) Advice() string {
 	return "To copy faster, at the price of slower writes, raise max_write_delay in the apply block."
 }
 
-// String returns two to four sentences.
+// noticeableDelay is the delay in seconds from which single writes can take a second.
+const noticeableDelay = 0.1
+
+// String returns one to four sentences.
 func (r *Report) String() string {
-	s := fmt.Sprintf("Measured write delay: %s before the copies, %s on average during them, and up to %s. "+
-		"Single writes were not measured, and can take ten times longer.",
+	s := fmt.Sprintf("Measured write delay: %s before the copies, %s on average during them, and up to %s.",
 		milliseconds(r.Before), milliseconds(r.Mean), milliseconds(r.Highest))
+	if r.Highest >= noticeableDelay {
+		s += " Single writes were not measured, and can take ten times longer."
+	}
 	if len(r.Slowed) > 0 {
 		s += fmt.Sprintf(" Copies were slowed for the producers of %s, %.0f %% of the time.",
 			phrase.Brokers(r.Slowed), 100*r.SlowedSeconds/max(r.Seconds, 1))

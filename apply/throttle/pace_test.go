@@ -60,6 +60,7 @@ func TestTheReportKeepsTheWorstDelayAndEachSlowedBroker(t *testing.T) {
 func TestTheReportWeighsDelaysByTheirTime(t *testing.T) {
 	r := Report{Before: 0.01}
 	r.Add(20*time.Millisecond, 30*time.Second, nil)
+	assert.NotContains(t, r.String(), "Single writes")
 	r.Add(420*time.Millisecond, 10*time.Second, []state.BrokerID{4})
 	want := "Measured write delay: 10 ms before the copies, 120 ms on average during them, and up to 420 ms. " +
 		"Single writes were not measured, and can take ten times longer. " +
