@@ -110,6 +110,19 @@ func TestWhatAResponseMeansForATask(t *testing.T) {
 	}
 }
 
+func TestADeletedPartitionWithSeveralStepsIsGivenUpOnce(t *testing.T) {
+	f := NewFixture(t, "1,2")
+	demotion := *StepTo("1,2", "2,1")
+	demotion.Kind = plans.Demote
+	l := loopOf(f, demotion, *StepTo("2,1", "2,3"), StepOf(plans.ElectLeaders))
+	f.Stub.Live = &state.Snapshot{Brokers: f.Stub.Live.Brokers}
+	for range 3 {
+		f.Advance(session.MetadataGracePeriod)
+		require.NoError(t, l.finish())
+	}
+	assert.Equal(t, 1, strings.Count(f.Said(event.Failed), "Gave up on orders-0"))
+}
+
 func TestARefusalForACordonIsRetriedOnlyBriefly(t *testing.T) {
 	f := NewFixture(t, "1,2 isr=2,1")
 	f.Stub.Response = &state.Error{
