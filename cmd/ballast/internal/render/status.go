@@ -19,7 +19,7 @@ import (
 )
 
 // Status writes the result of `ballast status` for a terminal. Failures come first. The progress of an apply and the
-// other problems follow.
+// other problems follow. Standing risks come after the tables.
 func Status(w io.Writer, d *status.Report, o layout.Options) error {
 	const progressLast = false
 	return writeStatus(w, d, o, progressLast)
@@ -37,8 +37,13 @@ func writeStatus(w io.Writer, d *status.Report, o layout.Options, progressLast b
 		if !progressLast {
 			writeProgress(t, d)
 		}
-		for _, n := range statusNotices(d, o) {
+		notices := statusNotices(d, o)
+		risks := lists.Filter(notices, isStandingRisk)
+		for _, n := range slices.DeleteFunc(notices, isStandingRisk) {
 			writeNotice(t, n)
+		}
+		if progressLast { // Only the end of such a screen stays in view.
+			writeRisks(t, d, risks)
 		}
 		writeMoves(t, d)
 		writeThrottles(t, d)
@@ -55,6 +60,8 @@ func writeStatus(w io.Writer, d *status.Report, o layout.Options, progressLast b
 		}
 		if progressLast {
 			writeProgress(t, d)
+		} else {
+			writeRisks(t, d, risks)
 		}
 		var facts []string
 		for _, f := range statusFacts(d) {
@@ -105,6 +112,26 @@ func isSymptom(d diag.Diagnostic) bool {
 		findings.Offline, findings.UnderMinISR, findings.AtMinISR, findings.UnderReplicated, findings.NotPreferred,
 	}
 	return slices.Contains(codes, d.Code) && d.Remedies == nil
+}
+
+// isStandingRisk reports whether a notice is a warning that can wait. These are the ones that users can turn off,
+// except for full disks.
+func isStandingRisk(d diag.Diagnostic) bool {
+	isAboutDisks := d.Code == "log_dir_nearly_full" || d.Code == "disk_will_fill"
+	return !diag.IsError(d) && diag.Lookup(d.Code).Off != diag.Never && !isAboutDisks
+}
+
+// writeRisks writes standing risks. Beside a failure it only names their codes, unless -full is set.
+func writeRisks(t *layout.Writer, d *status.Report, risks []diag.Diagnostic) {
+	if d.Causes > 0 && len(risks) > 0 && !t.Full {
+		codes := lists.SortedUnique(lists.Map(risks, func(r diag.Diagnostic) string { return string(r.Code) }))
+		t.Wrapped("", "Other warnings: "+strings.Join(codes, ", ")+". Use -full to see them.")
+		t.Blank()
+		return
+	}
+	for _, r := range risks {
+		writeNotice(t, r)
+	}
 }
 
 func writeProgress(t *layout.Writer, d *status.Report) {

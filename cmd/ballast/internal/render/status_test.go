@@ -58,6 +58,22 @@ func TestProgressComesFirstUnlessTheScreenIsRedrawn(t *testing.T) {
 	assert.Equal(t, 1, strings.Count(redrawn.String(), "Progress:"))
 }
 
+func TestStandingRisksGiveWayToTheBrokersAndToFailures(t *testing.T) {
+	r := &status.Report{Findings: []diag.Diagnostic{
+		{Severity: diag.SeverityWarning, Code: "single_replica", Summary: "One replica"},
+		{Severity: diag.SeverityWarning, Code: "log_dir_nearly_full", Summary: "A full disk"},
+	}}
+	inOrder(t, statusText(t, r), "A full disk", "Brokers as of", "One replica", "Status:")
+	var redrawn strings.Builder
+	require.NoError(t, StatusScreen(&redrawn, r, layout.Options{}))
+	inOrder(t, redrawn.String(), "One replica", "Brokers as of")
+
+	r.Findings, r.Causes = append([]diag.Diagnostic{{Code: "broker_down", Summary: "It is down"}}, r.Findings...), 1
+	inOrder(t, statusText(t, r), "It is down", "A full disk", "Brokers as of", "Other warnings: single_replica.")
+	assert.NotContains(t, statusText(t, r), "One replica")
+	assert.Contains(t, fullStatusText(t, r), "One replica")
+}
+
 func TestStatusNamesABrokerAtTheLowestRate(t *testing.T) {
 	var b strings.Builder
 	r := &status.Report{Progress: &status.Progress{Pace: &throttle.Pace{AtLowestRate: []state.BrokerID{4}}}}
