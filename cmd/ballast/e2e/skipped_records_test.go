@@ -29,16 +29,21 @@ func newRecordsLab(t *testing.T) *offsetsLab {
 	return l
 }
 
-// turnIntoMarker makes fetches show the batch at an offset as a transaction's marker, which the sandbox lacks.
-func (l *offsetsLab) turnIntoMarker(offset int64) {
+// turnIntoMarkers makes fetches show transaction markers, which the sandbox lacks, from one offset up to another.
+func (l *offsetsLab) turnIntoMarkers(from, to uint64) {
 	const atLength, atChecksum, atAttributes, isControl = 8, 17, 21, 0x20
 	l.box.InjectFault(sandbox.Fault{Key: kmsg.Fetch.Int16(), Rewrite: func(r kmsg.Response) {
 		p := &r.(*kmsg.FetchResponse).Topics[0].Partitions[0]
-		if batch := slices.Clone(p.RecordBatches); int64(binary.BigEndian.Uint64(batch)) == offset {
+		p.RecordBatches = slices.Clone(p.RecordBatches)
+		for batch := p.RecordBatches; len(batch) > 0; {
+			offset := binary.BigEndian.Uint64(batch)
+			if offset < from || offset >= to {
+				return
+			}
 			batch[atAttributes+1] |= isControl
 			end := atLength + 4 + binary.BigEndian.Uint32(batch[atLength:])
 			binary.BigEndian.PutUint32(batch[atChecksum:], crc32.Checksum(batch[atAttributes:end], crc32.MakeTable(crc32.Castagnoli)))
-			p.RecordBatches = batch
+			batch = batch[end:]
 		}
 	}})
 }
@@ -60,7 +65,7 @@ func TestASmallSkipNamesItsRecords(t *testing.T) {
 func TestASkipOfOnlyAMarkerNamesTheNextRecord(t *testing.T) {
 	t.Parallel()
 	l := newRecordsLab(t)
-	l.turnIntoMarker(1)
+	l.turnIntoMarkers(1, 2)
 	out := l.output(exitDone, "reset-offsets -group app -topic log -shift 1 -dry-run")
 	assert.Contains(t, out, "skips no record, only transaction markers")
 	assert.Contains(t, out, "Plan: skips no record in 1 partition.")
@@ -68,28 +73,39 @@ func TestASkipOfOnlyAMarkerNamesTheNextRecord(t *testing.T) {
 	assert.EqualValues(t, 3, *l.report("-group app").Groups[0].Partitions[0].Offset)
 }
 
+const replayOfLog, newestRecordTimestamp = "reset-offsets -group app -topic log -dry-run ", -3
+
+// findNothing makes the lookups of some timestamps miss all records.
+func (l *offsetsLab) findNothing(isAffected func(timestamp int64) bool) {
+	l.box.InjectFault(sandbox.Fault{
+		Key: kmsg.ListOffsets.Int16(),
+		Only: func(r kmsg.Request) bool {
+			return isAffected(r.(*kmsg.ListOffsetsRequest).Topics[0].Partitions[0].Timestamp)
+		},
+		Rewrite: func(r kmsg.Response) { r.(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].Offset = -1 },
+	})
+}
+
+func TestAReplayDoesNotSkipALogThatEndsInMarkers(t *testing.T) {
+	t.Parallel()
+	l := newRecordsLab(t)
+	l.findNothing(func(timestamp int64) bool { return timestamp > 0 || timestamp == newestRecordTimestamp })
+	l.turnIntoMarkers(2, 12)
+	assert.Contains(t, l.run(exitError, replayOfLog+"-back 1h"), "could not look up that time")
+}
+
 func TestAReplayDoesNotTrustALookupThatMissesNewRecords(t *testing.T) {
 	t.Parallel()
-	const replay, newestRecord = "reset-offsets -group app -topic log -dry-run ", -3
 	l := newRecordsLab(t)
-	findNothing := func(isAffected func(timestamp int64) bool) {
-		l.box.InjectFault(sandbox.Fault{
-			Key: kmsg.ListOffsets.Int16(),
-			Only: func(r kmsg.Request) bool {
-				return isAffected(r.(*kmsg.ListOffsetsRequest).Topics[0].Partitions[0].Timestamp)
-			},
-			Rewrite: func(r kmsg.Response) { r.(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].Offset = -1 },
-		})
-	}
 	check := func() {
-		assert.Contains(t, l.run(exitDone, replay+"-back 1h"), "1 -> 0 reads 1 record again; this is the log's start")
-		assert.Contains(t, l.run(exitDone, replay+"-to "+time.Now().Add(time.Hour).Format(time.RFC3339)), "1 -> 12")
+		assert.Contains(t, l.run(exitDone, replayOfLog+"-back 1h"), "1 -> 0 reads 1 record again; this is the log's start")
+		assert.Contains(t, l.run(exitDone, replayOfLog+"-to "+time.Now().Add(time.Hour).Format(time.RFC3339)), "1 -> 12")
 	}
-	findNothing(func(timestamp int64) bool { return timestamp > 0 })
+	l.findNothing(func(timestamp int64) bool { return timestamp > 0 })
 	check()
 	assert.Empty(t, l.box.Requests(kmsg.Fetch.Int16()))
-	findNothing(func(timestamp int64) bool { return timestamp == newestRecord })
+	l.findNothing(func(timestamp int64) bool { return timestamp == newestRecordTimestamp })
 	check()
 	l.box.InjectFault(sandbox.Fault{Key: kmsg.Fetch.Int16(), Code: kerr.KafkaStorageError.Code})
-	assert.Contains(t, l.run(exitError, replay+"-back 1h"), "could not look up that time")
+	assert.Contains(t, l.run(exitError, replayOfLog+"-back 1h"), "could not look up that time")
 }
