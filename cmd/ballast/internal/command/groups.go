@@ -16,7 +16,7 @@ func groupsCommand() *cli.Command {
 		Usage:     "list consumer groups with their lag, or show their partitions",
 		UsageText: "ballast groups [-group NAME] [flags] [DIR]",
 		Description: "The group with the most lag comes first. " +
-			"Missed records were deleted before the group had read them, and are no part of its lag. " +
+			"Missed records were deleted before the group had read them. They do not count as lag. " +
 			"A partition in which the group has no offset counts with \"up to\" all of its records.\n\n" +
 			"A note marks an offset beyond the end of its log, and a topic to which no running member subscribes. " +
 			"`ballast reset-offsets -delete` removes the offsets of such a topic, or a whole group.\n\n" +
