@@ -48,7 +48,7 @@ func revocationsByTopic(d *config.Desired, p *plans.Plan) map[string][]plans.Edi
 	byTopic := map[string][]plans.Edit{}
 	for e := range (&plans.Plan{Access: p.Access}).Edits() {
 		if e.ACL != nil && e.After == plans.Absent && d.AbsentPrincipal(e.ACL.Principal) == nil &&
-			plans.GoesWithTopic(*e.ACL, e.ACL.Name) {
+			plans.GoesWithTopic(*e.ACL) {
 			byTopic[e.ACL.Name] = append(byTopic[e.ACL.Name], e)
 		}
 	}

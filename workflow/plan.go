@@ -113,7 +113,7 @@ func planTargets(ctx context.Context, ws *workspace, extra extraReads) (Planned,
 	if err != nil {
 		return Planned{Plan: unreadablePlan(options, err)}, seen
 	}
-	seen.whyUnrequested = extra.whyUnrequested
+	seen.options.Scope.WhyUnrequested = extra.whyUnrequested
 	return seen.plan(ctx, d, plans.Scope{}), seen
 }
 
@@ -133,8 +133,8 @@ func unreadablePlan(options planner.Options, err error) *plans.Plan {
 func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans.Scope) Planned {
 	options := seen.options
 	options.Scope = scope
-	if seen.whyUnrequested != nil {
-		options.Scope.WhyUnrequested = seen.whyUnrequested
+	if why := seen.options.Scope.WhyUnrequested; why != nil { // It applies to every scope.
+		options.Scope.WhyUnrequested = why
 	}
 	p := planner.Make(d, seen.snapshot, options)
 	if seen.facts != nil {

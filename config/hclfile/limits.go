@@ -34,7 +34,7 @@ func CheckLimits(name string, src []byte) *diag.Diagnostic {
 			fmt.Sprintf("It has %d bytes; the limit is %d. Split it: all *.hcl files of a directory are one configuration.",
 				len(src), MaxFileBytes), Start(name))
 	}
-	if depth, isPlain := depthOfPlainText(src); isPlain && depth <= maxDepth && utf8.Valid(src) {
+	if _, isPlain := depthOfPlainText(src); isPlain && utf8.Valid(src) {
 		return nil
 	}
 	for i, line := range bytes.Split(src, []byte("\n")) {

@@ -20,7 +20,8 @@ var plainPunctuation = [256]hclsyntax.TokenType{
 	'=': hclsyntax.TokenEqual, '.': hclsyntax.TokenDot,
 }
 
-// depthOfPlainText returns the greatest depth of a text's nesting, if the text is plain.
+// depthOfPlainText returns the greatest depth of a text's nesting, if the text is plain. A text that is nested
+// deeper than maxDepth is not plain.
 func depthOfPlainText(src []byte) (depth int, isPlain bool) {
 	var n nesting
 	for src = bytes.TrimLeft(src, " \t"); len(src) > 0; src = bytes.TrimLeft(src, " \t") {

@@ -34,15 +34,18 @@ func (u OpenUse) ClosedBy(acls *state.Authorizer) []state.Resource {
 
 // Grantees returns the principals whose ACLs fit the use best. It returns none if the ACLs let nobody continue it.
 func (u OpenUse) Grantees(acls *state.Authorizer) []string {
-	if len(u.DeniedHosts(acls)) > 0 {
-		return nil
+	if grantees := u.granteesOnAnyHost(acls); len(u.hostsDeniedTo(grantees, acls)) == 0 {
+		return grantees
 	}
-	return u.granteesOnAnyHost(acls)
+	return nil
 }
 
 // DeniedHosts returns those of the Hosts that the grants for the use leave out. It returns none without such grants.
 func (u OpenUse) DeniedHosts(acls *state.Authorizer) []string {
-	grantees := u.granteesOnAnyHost(acls)
+	return u.hostsDeniedTo(u.granteesOnAnyHost(acls), acls)
+}
+
+func (u OpenUse) hostsDeniedTo(grantees []string, acls *state.Authorizer) []string {
 	return lists.Filter(u.Hosts, func(host string) bool {
 		return len(grantees) > 0 && !slices.ContainsFunc(grantees, func(principal string) bool {
 			return worksFrom(host, rulesFor(acls, principal, u.Resources()), principal, u.Operation())

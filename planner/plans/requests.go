@@ -82,10 +82,8 @@ func (p *Plan) CommandToDelete(losses []Edit) phrase.Command {
 	return p.ApplyCommandWith(lists.Map(WithRetention(losses), Edit.Target)...)
 }
 
-// GoesWithTopic reports whether an ACL names exactly this topic. Its revocation then belongs to the topic's deletion.
-func GoesWithTopic(acl state.ACL, topic string) bool {
-	return acl.Resource == state.Resource{Kind: state.OnTopic, Name: topic}
-}
+// GoesWithTopic reports whether an ACL's name is that of a topic. Its revocation then belongs to the topic's deletion.
+func GoesWithTopic(acl state.ACL) bool { return acl.Kind == state.OnTopic && !acl.Prefixed }
 
 // DescribeLosses names the topics that some losses concern, with the amounts that are known. An example is
 // `about 600 MB of topic "clicks", topic "old" (1.2 GB)`.

@@ -107,15 +107,13 @@ func deferRevocations(changes []*change, head *declarations) (deferred bool) {
 	isHeld := func(c *change) bool {
 		return c.deletesTopic() && c.hold != nil && c.hold.Why.Code == plans.UnrequestedLoss
 	}
-	held := lists.Filter(changes, isHeld)
+	heldByTopic := lists.ByKey(lists.Filter(changes, isHeld), func(c *change) string { return topicOf(c.Key) })
 	for _, c := range changes {
-		if c.verdict != writes || !c.revokes() || head.isACLOfAbsentPrincipal(c.Key) {
+		if c.verdict != writes || !c.revokes() || head.isACLOfAbsentPrincipal(c.Key) || !plans.GoesWithTopic(c.acl()) {
 			continue
 		}
-		goesWith := func(deletion *change) bool {
-			return deletion.Since == c.Since && plans.GoesWithTopic(c.acl(), topicOf(deletion.Key))
-		}
-		if i := slices.IndexFunc(held, goesWith); i >= 0 {
+		held := heldByTopic[c.acl().Name]
+		if i := slices.IndexFunc(held, func(deletion *change) bool { return deletion.Since == c.Since }); i >= 0 {
 			c.wait("it waits for the deletion of " + held[i].Describe())
 			deferred = true
 		}

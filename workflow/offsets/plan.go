@@ -91,9 +91,13 @@ func Make(
 	if g.IsMissing {
 		p.Similar = phrase.Nearest(r.Group, reading.Names)
 	}
+	hasOffsets := map[string]bool{}
+	for _, t := range s.Topics {
+		hasOffsets[t.Name] = t.HasOffsetOf(r.Group)
+	}
 	var problems []string
 	for _, tp := range partitions {
-		if c, err := p.change(s, tp, found); err != nil {
+		if c, err := p.change(s, tp, found, hasOffsets[tp.Topic]); err != nil {
 			problems = append(problems, fmt.Sprintf("%s: %v", tp, err))
 		} else {
 			p.Changes = append(p.Changes, c)
@@ -128,7 +132,9 @@ func isStreams(s *state.Snapshot, g *state.GroupReading) bool {
 	})
 }
 
-func (p *Plan) change(s *state.Snapshot, tp state.TopicPartition, found state.FirstRecords) (Change, error) {
+func (p *Plan) change(
+	s *state.Snapshot, tp state.TopicPartition, found state.FirstRecords, topicHasOffsets bool,
+) (Change, error) {
 	c := Change{TopicPartition: tp, Old: p.Before.OffsetOf(tp), New: None}
 	log, err := logOf(s, tp)
 	if c.LogErr = err; err != nil {
@@ -139,7 +145,7 @@ func (p *Plan) change(s *state.Snapshot, tp state.TopicPartition, found state.Fi
 	}
 	t := s.Topic(tp.Topic)
 	c.Log, c.topicID = *log, t.ID
-	if isUntouched := p.Deletes() && c.Old == None && !t.HasOffsetOf(p.Group); !p.Before.IsMissing && !isUntouched {
+	if isUntouched := p.Deletes() && c.Old == None && !topicHasOffsets; !p.Before.IsMissing && !isUntouched {
 		c.Standing = t.Standing(s.Partition(tp), p.Group, c.Old)
 	}
 	return c.moveTo(p.To, found)
@@ -229,9 +235,12 @@ func (p *Plan) CheckCurrent(now *state.GroupsReading) error {
 			problems = append(problems, fmt.Sprintf("%s: %v", c.TopicPartition, err))
 		}
 	}
-	isPlanned := lists.Set(PartitionsOf(p.Changes))
-	for _, tp := range slices.SortedFunc(maps.Keys(now.Groups[0].Committed), state.TopicPartition.Compare) {
-		if p.DeletesGroup() && !isPlanned[tp] {
+	if p.DeletesGroup() {
+		unplanned := maps.Clone(now.Groups[0].Committed)
+		for _, c := range p.Changes {
+			delete(unplanned, c.TopicPartition)
+		}
+		for _, tp := range slices.SortedFunc(maps.Keys(unplanned), state.TopicPartition.Compare) {
 			problems = append(problems, tp.String()+": the group has a new offset there")
 		}
 	}

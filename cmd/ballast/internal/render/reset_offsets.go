@@ -162,10 +162,7 @@ func writeSkippedRecords(t *layout.Writer, p *offsets.Plan) {
 		t.Wrapped("", "ballast could not look at the skipped records: "+strings.Join(slices.Compact(failures), "; ")+".")
 	}
 	for _, c := range lists.Filter(small, func(c offsets.Change) bool { return c.Listing.Next != nil }) {
-		aborted := ""
-		if c.Listing.Next.IsAborted {
-			aborted = ", which is aborted"
-		}
+		aborted := noteIf(c.Listing.Next.IsAborted, ", which is aborted")
 		t.Command(fmt.Sprintf("To skip the next record, at offset %d%s", c.Listing.Next.Offset, aborted),
 			offsets.Command(p.Group, c.TopicPartition).With("-to", fmt.Sprint(c.Listing.Next.Offset+1)))
 	}
