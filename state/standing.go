@@ -15,7 +15,7 @@ const NoOffset = -1
 type Standing struct {
 	// Lag counts the records after the group's offset that it can still read.
 	Lag int64 `json:"lag"`
-	// Missed counts the records that were deleted before the group had read them. They are no part of Lag.
+	// Missed counts the records that were deleted before the group had read them. Lag does not count them.
 	Missed int64 `json:"missed,omitempty"`
 	// WithoutOffset counts the records of partitions in which the group has no offset. It is an upper limit: a consumer
 	// may be stuck at the first record, but it may also start at the end, or read only other partitions.

@@ -16,7 +16,7 @@ import (
 )
 
 // This file tells the reader of a plan when its copies start. The planner has no clock, so that is added afterwards,
-// and is no part of the digest. The run itself decides at the gate moves.QuietHours.
+// and the digest leaves it out. The run itself decides at the gate moves.QuietHours.
 
 // noteWindow adds a notice to a plan whose copies need a later window. A review always gets it, since nobody knows
 // when it is merged.
