@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ballast/apply"
+	"ballast/apply/journal"
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -108,6 +109,16 @@ func (r *applyRun) noteIgnoredWindows() {
 		count, _ := windowsNeeded(r.Plan, now)
 		r.ws.Options.Reporter.Notice(fmt.Sprintf("A rehearsal ignores the window. The copies would need about %s.\n",
 			phrase.Count(count, "window")))
+	}
+}
+
+// noteTurnInWindow records that a job has had the first turn in the open window. A job that a pause or a gate has kept
+// from copying leaves that turn to the next one.
+func (m *mergeRun) noteTurnInWindow(cursor *journal.Cursor, run apply.Result) {
+	open, _ := m.decision.Plan.Apply.Windows.Around(time.Now())
+	hasCopied := !m.ws.Journal.LastRead().Copied.Started.Before(open.Opens)
+	if !open.IsZero() && (run.Finished || run.WaitsOnlyForWindow() || hasCopied) {
+		cursor.Window = open.Opens.UTC()
 	}
 }
 

@@ -99,7 +99,7 @@ func (q *QuietHours) refresh() {
 // scheduled balance cannot take its turn every night. Any other run is the first if no copy has started.
 func (q *QuietHours) isFirstRun() bool {
 	if q.spec.Plan.Scope.IsMerge {
-		return !q.spec.WindowOfLastJob.Equal(q.open.Opens)
+		return q.spec.WindowOfLastJob.Before(q.open.Opens)
 	}
 	return q.session.Recorded.Copied.Started.Before(q.open.Opens)
 }

@@ -20,7 +20,7 @@ type Spec struct {
 	Limits config.Apply
 	// ThrottleGiven is true if -throttle is given. That throttle also applies to moves of earlier runs.
 	ThrottleGiven bool
-	// WindowOfLastJob is the opening of the last window in which an earlier job has run.
+	// WindowOfLastJob is the opening of the last window in which an earlier job has had its turn.
 	WindowOfLastJob time.Time
 	// Changes has the plan's changes by topic name.
 	Changes map[string]*plans.Change

@@ -99,6 +99,9 @@ func TestOnlyTheFirstJobInAWindowStartsACopyThatIsTooLong(t *testing.T) {
 		assert.NotContains(t, r.expect(exitDone, "apply -changed", "copies wait for the next window").out, "copied")
 
 		time.Sleep(24 * time.Hour)
+		r.succeed("pause")
+		r.run("apply -changed") // This job cannot copy, so the next one still counts as the first.
+		r.succeed("unpause")
 		assert.Contains(t, r.succeed("apply -changed").out, "copied")
 	})
 }
