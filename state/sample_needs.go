@@ -1,9 +1,6 @@
 package state
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // A sample makes a command wait, so this file decides which logs need one, and for how many readings.
 
@@ -23,7 +20,7 @@ const (
 func (s *Snapshot) NewDaySamples(day, recent FirstRecords, journal string) (*Samples, []OffsetQuery) {
 	isOwn := func(l dayLog) bool { return (l.topic.Internal || l.topic.Name == journal) && l.hasRoughRate() }
 	lowOnSpace := s.BrokersLowOnSpace()
-	needExactRates := slices.Concat(lowOnSpace, s.brokersWithMuchTrafficOf(isOwn, day, recent))
+	needExactRates := s.brokersWithMuchTrafficOf(isOwn, day, recent)
 	isRough, needsOnlySize := map[TopicPartition]bool{}, map[TopicPartition]bool{}
 	queries := s.queriesWhere(func(t *Topic, p *Partition, q *OffsetQuery) bool {
 		log := s.dayLog(t, p, day)
