@@ -8,6 +8,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/planner/plans"
+	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/workflow/merge"
 	"ballast/workflow/report/status"
@@ -73,6 +74,24 @@ func (c *Cluster) PrepareStatusRead() status.Source {
 		Config:  c.ws.declarations(),
 	}
 }
+
+// OnWaitForTraffic passes show a report without rates whenever reading from the source is about to wait for them.
+func (c *Cluster) OnWaitForTraffic(from status.Source, show func(*status.Report)) {
+	c.traffic.beforeWait = func(ctx context.Context, snap *state.Snapshot) {
+		from.Cluster = clusterAsRead{Cluster: c.Client, snap: snap}
+		if report, err := status.Read(ctx, from, nil); err == nil { // The full report follows, or else its error.
+			show(report)
+		}
+	}
+}
+
+// clusterAsRead is a cluster whose snapshot has already been read.
+type clusterAsRead struct {
+	status.Cluster
+	snap *state.Snapshot
+}
+
+func (c clusterAsRead) Snapshot(context.Context) (*state.Snapshot, error) { return c.snap, nil }
 
 // MarkCancelledChanges keeps `ballast apply -changed` from restarting the copies that `ballast cancel` has stopped.
 //

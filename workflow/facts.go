@@ -115,13 +115,17 @@ func includes(set, fact diag.Facts) bool { return set&fact != 0 }
 //   - otherwise the offsets, unless the snapshot came with them
 //   - the members of the consumer groups, if withGroups is set
 func (r *factReader) read(ctx context.Context, snap *state.Snapshot, withGroups bool) {
-	switch {
-	case r.traffic != nil:
-		_ = r.traffic.measureLastDay(ctx, r.client, snap, withGroups)
-	case !r.hasOffsets:
+	addMembers := func() {
+		if withGroups {
+			_ = r.client.AddMembers(ctx, snap)
+		}
+	}
+	if r.traffic != nil {
+		_ = r.traffic.measureLastDay(ctx, r.client, snap, withGroups, addMembers)
+		return
+	}
+	if !r.hasOffsets {
 		_ = r.client.AddOffsets(ctx, snap)
 	}
-	if withGroups {
-		_ = r.client.AddMembers(ctx, snap)
-	}
+	addMembers()
 }

@@ -51,6 +51,8 @@ type trafficMeter struct {
 	journalTopic string
 	// isWanted selects the topics to read. If it is nil, all are read.
 	isWanted func(*state.Topic) bool
+	// beforeWait is nil, or gets a snapshot without rates before the meter waits for further readings.
+	beforeWait func(context.Context, *state.Snapshot)
 
 	// dayRates caches the mean rates of the last day. It is the latest snapshot for which all of them were measured.
 	dayRates *state.Snapshot
@@ -103,29 +105,45 @@ func (ws *workspace) trafficMeter(byDefault bool) (*trafficMeter, error) {
 
 // read reads a cluster, with its rates if the meter is on.
 func (t *trafficMeter) read(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
-	if t.isOn && t.window > 0 {
-		return t.readWindow(ctx, client)
-	}
-	snap, err := client.SnapshotOf(ctx, t.isWanted)
-	if err != nil || !t.isOn {
-		return snap, err
-	}
-	return snap, t.addLastDay(ctx, client, snap)
+	return t.readWith(ctx, client, func(*state.Snapshot) {})
 }
 
-// addLastDay adds the offsets and the mean rates of the last day to a snapshot. It returns an error only if
-// ctx ends.
-func (t *trafficMeter) addLastDay(ctx context.Context, client *kafka.Client, snap *state.Snapshot) error {
+// readWith is like read, but also calls addRest once, to add other parts to the snapshot. For the rates of the last
+// day, that happens while the sample's first reading is not yet due. So addRest must not depend on rates.
+func (t *trafficMeter) readWith(
+	ctx context.Context, client *kafka.Client, addRest func(*state.Snapshot),
+) (snap *state.Snapshot, err error) {
+	if t.isOn && t.window > 0 {
+		snap, err = t.readWindow(ctx, client)
+	} else {
+		snap, err = client.SnapshotOf(ctx, t.isWanted)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if t.isOn && t.window == 0 {
+		return snap, t.addLastDay(ctx, client, snap, func() { addRest(snap) })
+	}
+	addRest(snap)
+	return snap, ctx.Err()
+}
+
+// addLastDay adds the offsets and the mean rates of the last day to a snapshot. It calls meanwhile once, before
+// any wait. It returns an error only if ctx ends.
+func (t *trafficMeter) addLastDay(
+	ctx context.Context, client *kafka.Client, snap *state.Snapshot, meanwhile func(),
+) error {
 	lifetime := dayRatesLifetime
 	if len(snap.BrokersLowOnSpace()) > 0 {
 		lifetime = lowSpaceRatesLifetime
 	}
 	if t.dayRates != nil && snap.TakenAt.Sub(t.dayRates.TakenAt) < lifetime {
 		snap.CopyTraffic(t.dayRates)
+		meanwhile()
 		return nil
 	}
 	const withGroups = true
-	err := t.measureLastDay(ctx, client, snap, withGroups)
+	err := t.measureLastDay(ctx, client, snap, withGroups, meanwhile)
 	// Incomplete rates are not cached, so that the next reading tries again.
 	if err == nil && !snap.IsUnread(state.TrafficParts...) {
 		t.dayRates = snap
@@ -136,7 +154,7 @@ func (t *trafficMeter) addLastDay(ctx context.Context, client *kafka.Client, sna
 // measureLastDay is like addLastDay, but has no cache. If withGroups is set, it also fetches the offsets of the
 // consumer groups. Without those offsets, the snapshot gets only the rates of producers.
 func (t *trafficMeter) measureLastDay(
-	ctx context.Context, client *kafka.Client, snap *state.Snapshot, withGroups bool,
+	ctx context.Context, client *kafka.Client, snap *state.Snapshot, withGroups bool, meanwhile func(),
 ) error {
 	addOffsets := client.AddLogOffsets
 	if withGroups {
@@ -152,6 +170,10 @@ func (t *trafficMeter) measureLastDay(
 	recentRecords := client.FirstRecords(ctx, snap, snap.RecentQueries(firstOfDay))
 	// For some logs, such as compacted ones, timestamps and sizes do not give the rate. Watch those logs grow.
 	samples, queries := snap.NewDaySamples(firstOfDay, recentRecords, t.journalTopic)
+	meanwhile()
+	if len(queries) > 0 && t.beforeWait != nil {
+		t.beforeWait(ctx, snap)
+	}
 	t.sample(ctx, client, snap, samples, queries)
 	snap.MeasureLastDay(firstOfDay, recentRecords, samples)
 	return ctx.Err()
@@ -214,6 +236,9 @@ func (t *trafficMeter) awaitFirstWindow(ctx context.Context, client *kafka.Clien
 	if err != nil {
 		return err
 	}
+	if t.beforeWait != nil {
+		t.beforeWait(ctx, first)
+	}
 	var sampling sync.WaitGroup
 	queries := first.CompactedQueries()
 	t.samples = first.NewSamples(queries)
@@ -260,16 +285,15 @@ type measuredCluster struct {
 // Snapshot reads the cluster, with its rates and voters. If no broker responds at its advertised address, it
 // returns what the bootstrap address shows: see state.Snapshot.NoBrokerResponds.
 func (m measuredCluster) Snapshot(ctx context.Context) (*state.Snapshot, error) {
-	snap, err := m.Traffic.read(ctx, m.Client)
-	if failure, ok := errors.AsType[*kafka.AddressError](err); ok && failure.Snapshot != nil {
-		return failure.Snapshot, nil
-	}
-	if err == nil {
+	snap, err := m.Traffic.readWith(ctx, m.Client, func(snap *state.Snapshot) {
 		m.AddVoters(ctx, snap)
 		m.ws.addClassicGroups(ctx, m.ws.declarations(), snap)
 		m.addBrokersACLs(ctx, snap)
 		m.ws.noteJournalHealth(snap)
 		m.ws.noteEmptyBrokers(snap)
+	})
+	if failure, ok := errors.AsType[*kafka.AddressError](err); ok && failure.Snapshot != nil {
+		return failure.Snapshot, nil
 	}
 	return snap, err
 }

@@ -128,6 +128,16 @@ func TestHowOftenALogIsSampled(t *testing.T) {
 	}
 }
 
+func TestOtherReadsDoNotAddToTheWaitForASample(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, _ := meterOf(t, DayTraffic, time.Second)
+		start := time.Now()
+		_, err := cluster.Traffic.readWith(t.Context(), cluster.Client, func(*state.Snapshot) { time.Sleep(time.Second / 2) })
+		require.NoError(t, err)
+		assert.Equal(t, time.Second, time.Since(start))
+	})
+}
+
 func TestACompactedLogIsSampledWithinTheWindow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster, box := meterOf(t, "1m", time.Second)

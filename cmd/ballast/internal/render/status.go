@@ -25,6 +25,11 @@ func Status(w io.Writer, d *status.Report, o layout.Options) error {
 	return writeStatus(w, d, o, progressLast)
 }
 
+// StatusHealth writes the start of Status: whether the cluster is healthy, or else the causes of its problems.
+func StatusHealth(w io.Writer, d *status.Report, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) { writeCauses(t, d) })
+}
+
 // StatusScreen is like Status for a screen that is redrawn. The progress comes last, so it stays in view.
 func StatusScreen(w io.Writer, d *status.Report, o layout.Options) error {
 	const progressLast = true
