@@ -8,5 +8,6 @@
 // cluster_test.go for the clusters, and process_test.go for how a run is measured.
 // apply_test.go measures the load that apply puts on a cluster, the cost of a rehearsal, and what a
 // long run writes.
+// scripts_test.go sets commands beside Kafka's own scripts, on real Kafka.
 // year_test.go measures what commands cost once the journal is old.
 package benchmarks
