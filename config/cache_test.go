@@ -4,11 +4,38 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
+
+func TestLoadsWithACacheShareTheBlocksOfAnUnchangedFile(t *testing.T) {
+	const text = `
+locals { sizes = [1, 2] }
+topic "a" { partitions = true ? max(local.sizes[0], 1 + 2) : [for n in [1] : n][0] }
+topic "b" { partitions = { x = 1, x = 2 }.x }
+  policy "p" {
+    condition     = topic.partitions > 1 + 1
+    error_message = "Too few."
+  }
+principal "User:x" { reads = ["a", "${"b"}c"] }`
+	dir, cache := t.TempDir(), &Cache{}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(text), 0o644))
+	want := Load(dir, Options{})
+	require.Contains(t, printed(t, want), "Duplicate key")
+	first := Load(dir, Options{Cache: cache, Blocks: []string{"cluster"}})
+	for range 2 {
+		got := Load(dir, Options{Cache: cache})
+		assert.Equal(t, want.Desired.Digest, got.Desired.Digest)
+		assert.Equal(t, printed(t, want), printed(t, got))
+		assert.Equal(t, want.loader.budget.Left, got.loader.budget.Left)
+		assert.Equal(t, want.Blocks("main.hcl"), got.Blocks("main.hcl"))
+		assert.Same(t, first.Blocks("main.hcl")[1], got.loader.files["main.hcl"].Body.Blocks[1])
+	}
+	runtime.KeepAlive(first)
+}
 
 func TestACacheChangesNoResultAndSavesTheUnchangedFolders(t *testing.T) {
 	const top = `

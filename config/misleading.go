@@ -92,6 +92,19 @@ func (l *loader) instrument(root hclsyntax.Node) {
 	})
 }
 
+// undoInstrument takes back what instrument has done to one node.
+func undoInstrument(node hclsyntax.Node) hcl.Diagnostics {
+	budget.Unwrap(node)
+	if object, ok := node.(*hclsyntax.ObjectConsExpr); ok {
+		for i, item := range object.Items {
+			if key, isWatched := item.KeyExpr.(*watchedKey); isWatched {
+				object.Items[i].KeyExpr = key.Expression
+			}
+		}
+	}
+	return nil
+}
+
 // watchedKey wraps a key of an object. It compares values, since a key can be computed.
 type watchedKey struct {
 	hclsyntax.ParenthesesExpr

@@ -25,8 +25,8 @@ func UnusedEdits(base, head *Loaded) (warnings []diag.Diagnostic) {
 		if before == nil || bytes.Equal(before, after) || !wordOn.Match(after) {
 			continue
 		}
-		oldTextsByHeader := valuesByHeader(file, before)
-		for _, b := range blocksOf(file, after) {
+		oldTextsByHeader := valuesByHeader(base, file)
+		for _, b := range head.Blocks(file) {
 			oldTexts, existed := oldTextsByHeader[headerOf(b)]
 			if !existed {
 				continue
@@ -101,15 +101,15 @@ type statedTextSet map[statedText]bool
 
 // valuesByHeader returns the values of each block in a file. The keys are headers, such as `topic "orders"`.
 // Blocks with the same header share one set.
-func valuesByHeader(file string, src []byte) map[string]statedTextSet {
+func valuesByHeader(l *Loaded, file string) map[string]statedTextSet {
 	values := map[string]statedTextSet{}
-	for _, b := range blocksOf(file, src) {
+	for _, b := range l.Blocks(file) {
 		header := headerOf(b)
 		if values[header] == nil {
 			values[header] = statedTextSet{}
 		}
 		for path, e := range hclfile.StatedValues(b) {
-			stated := statedText{path: path, text: string(e.Range().SliceBytes(src))}
+			stated := statedText{path: path, text: string(e.Range().SliceBytes(l.Text(file)))}
 			values[header][stated] = true
 		}
 	}
@@ -119,7 +119,7 @@ func valuesByHeader(file string, src []byte) map[string]statedTextSet {
 // ConsentTexts returns the source text of each allow_data_loss in a file, by the line on which it begins.
 func (l *Loaded) ConsentTexts(file string) map[int]string {
 	texts := map[int]string{}
-	for _, b := range blocksOf(file, l.Text(file)) {
+	for _, b := range l.Blocks(file) {
 		for _, inner := range append(hclsyntax.Blocks{b}, b.Body.Blocks...) {
 			if a := inner.Body.Attributes["allow_data_loss"]; a != nil {
 				texts[a.SrcRange.Start.Line] = string(a.Expr.Range().SliceBytes(l.Text(file)))
@@ -127,13 +127,6 @@ func (l *Loaded) ConsentTexts(file string) map[int]string {
 		}
 	}
 	return texts
-}
-
-func blocksOf(file string, src []byte) hclsyntax.Blocks {
-	if body := hclfile.Parse(file, src).Body; body != nil {
-		return body.Blocks
-	}
-	return nil
 }
 
 // headerOf returns the type and the labels of a block, such as `topic "orders"`.

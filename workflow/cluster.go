@@ -32,6 +32,7 @@ type Cluster struct {
 func Open(ctx context.Context, o Options, kinds ...string) (*Cluster, error) {
 	ws := newWorkspace(o)
 	ws.needOnly(kinds...)
+	ws.Options.Config.Cache = &config.Cache{} // ws.declarations loads the other blocks of the same files.
 	traffic, err := ws.trafficMeter(measureByDefault)
 	if err != nil {
 		return nil, err

@@ -17,6 +17,11 @@ func Format(name string, src []byte) ([]byte, []diag.Diagnostic) {
 	if f.RefuseMisleadingText(); diag.HasErrors(f.Diags) {
 		return nil, f.Diags
 	}
+	return FormatValid(name, src)
+}
+
+// FormatValid is like Format, but does not look for errors.
+func FormatValid(name string, src []byte) ([]byte, []diag.Diagnostic) {
 	out := normalizeLines(src)
 	// Aligning a line can move the comment of the line above it, so formatting is repeated until nothing
 	// changes.

@@ -27,6 +27,10 @@ type draft struct {
 
 	// loaded is the draft as evaluated for the imported cluster, with IgnoreContradictions.
 	loaded *config.Loaded
+	// checked has the results of load, by cluster, until the next change.
+	checked map[string]*config.Loaded
+	// formatted has the last result of formatFile, by file.
+	formatted map[string][]byte
 	// parsed has the results of blocksIn, by file. Until the next change, each block therefore has one *block.
 	parsed map[string][]*block
 	// created has the names of the new files.
@@ -76,32 +80,41 @@ type newBlock struct {
 func newDraft(dir string, inputs config.Options) *draft {
 	inputs.Offline = true // The other clusters are evaluated too, and their secrets are not available.
 	inputs.Edited = map[string][]byte{}
+	inputs.Cache = cmp.Or(inputs.Cache, &config.Cache{})
 	d := &draft{dir: dir, inputs: inputs, created: map[string]bool{}, changed: map[string]map[string]bool{}}
+	d.formatted = map[string][]byte{}
 	d.reload()
 	return d
 }
 
-// These are the values of the argument ignoreContradictions of draft.load.
-const (
-	allowContradictions  = true
-	reportContradictions = false
-)
-
 // load evaluates the draft for a cluster.
-func (d *draft) load(cluster string, ignoreContradictions bool) *config.Loaded {
+func (d *draft) load(cluster string) *config.Loaded {
 	if len(d.inputs.Edited) == 0 && !files.HasConfiguration(d.dir) {
 		return config.Empty()
 	}
+	if d.checked[cluster] == nil {
+		o := d.inputs
+		o.Cluster = cluster
+		d.checked[cluster] = config.Load(d.dir, o)
+	}
+	return d.checked[cluster]
+}
+
+// loadIgnoringContradictions is like load, with config.Options.IgnoreContradictions.
+func (d *draft) loadIgnoringContradictions(cluster string) *config.Loaded {
+	if l := d.load(cluster); !diag.HasErrors(l.Diagnostics) {
+		return l // Each contradiction is an error, so there is none to ignore.
+	}
 	o := d.inputs
-	o.Cluster, o.IgnoreContradictions = cluster, ignoreContradictions
+	o.Cluster, o.IgnoreContradictions = cluster, true
 	return config.Load(d.dir, o)
 }
 
 // reload evaluates the draft after a change. It ignores contradictions, because they are normal between two
 // steps. For instance, a topic can have its live replication factor but not yet its live min ISR.
 func (d *draft) reload() {
-	d.loaded = d.load(d.inputs.Cluster, allowContradictions)
-	d.parsed = map[string][]*block{}
+	d.checked, d.parsed = map[string]*config.Loaded{}, map[string][]*block{}
+	d.loaded = d.loadIgnoringContradictions(d.inputs.Cluster)
 }
 
 // desired returns what the draft declares for the imported cluster. It is empty if the files cannot be evaluated.
@@ -121,7 +134,7 @@ func (d *draft) otherClusters() (others []*config.Desired, invalid *config.Loade
 		return nil, nil
 	}
 	for _, name := range without(d.loaded.Clusters, d.inputs.Cluster) {
-		l := d.load(name, reportContradictions)
+		l := d.load(name)
 		if diag.HasErrors(l.Diagnostics) {
 			return nil, l
 		}
@@ -154,12 +167,10 @@ func (d *draft) blocksIn(file string) []*block {
 	}
 	var blocks []*block
 	src := d.loaded.Text(file)
-	if body := hclfile.Parse(file, src).Body; body != nil {
-		for _, syntax := range body.Blocks {
-			end := syntax.Range().End.Byte
-			end += len(trailingComment.Find(src[end:]))
-			blocks = append(blocks, &block{Block: syntax, text: string(src[syntax.Range().Start.Byte:end])})
-		}
+	for _, syntax := range d.loaded.Blocks(file) {
+		end := syntax.Range().End.Byte
+		end += len(trailingComment.Find(src[end:]))
+		blocks = append(blocks, &block{Block: syntax, text: string(src[syntax.Range().Start.Byte:end])})
 	}
 	d.parsed[file] = blocks
 	return blocks
@@ -203,7 +214,7 @@ func (d *draft) edit(edits map[*block][]edit) {
 func (d *draft) editIfValid(edits map[*block][]edit) {
 	scratch := d.copyForEdits()
 	scratch.edit(edits)
-	if !slices.ContainsFunc(scratch.load(d.inputs.Cluster, reportContradictions).Diagnostics, diag.IsGeneralError) {
+	if !slices.ContainsFunc(scratch.load(d.inputs.Cluster).Diagnostics, diag.IsGeneralError) {
 		d.edit(edits)
 	}
 }
@@ -222,7 +233,7 @@ func (d *draft) copyForEdits() *draft {
 
 // hasGeneralErrorIn reports whether a block has a general error. See diag.IsGeneralError.
 func (d *draft) hasGeneralErrorIn(b *block) bool {
-	loaded := d.load(d.inputs.Cluster, reportContradictions)
+	loaded := d.load(d.inputs.Cluster)
 	return slices.ContainsFunc(loaded.Diagnostics, func(found diag.Diagnostic) bool {
 		return diag.IsGeneralError(found) && d.blockAt(diag.Source{File: found.File, Line: found.Line}) == b
 	})
@@ -292,6 +303,9 @@ func (d *draft) change(edited map[*block]string, added []newBlock) {
 	for file, text := range texts {
 		// The text of a new file begins with the "\n\n" from above, so trim it.
 		d.inputs.Edited[file] = []byte(strings.TrimLeft(text, "\r\n"))
+		if d.created[file] && len(atEndOfFile) > 0 {
+			d.formatFile(file) // Such a file seldom changes again, so the next load is usually its last.
+		}
 	}
 	d.reload()
 }
@@ -335,14 +349,23 @@ func (d *draft) claimFile(wanted string) string {
 	return file
 }
 
-// format formats the files that changed. Formatting takes longer than loading, so it is done only once, at the
-// end. It moves no line, so the line numbers of warnings stay right.
+// format formats the files that changed. Formatting takes longer than loading, so it is not done after each edit. It
+// moves no line, so the line numbers of warnings stay right.
 func (d *draft) format() {
-	for file, text := range d.inputs.Edited {
-		// A file that is too large to format is reported by the final load.
-		if formatted, diags := hclfile.Format(file, text); len(diags) == 0 {
-			d.inputs.Edited[file] = formatted
-		}
+	for file := range d.inputs.Edited {
+		d.formatFile(file)
+	}
+}
+
+// formatFile formats a file that changed. The next load reports its errors, such as a size above the limit.
+func (d *draft) formatFile(file string) {
+	text := d.inputs.Edited[file]
+	if bytes.Equal(text, d.formatted[file]) || len(text) > hclfile.MaxFileBytes {
+		return
+	}
+	if formatted, diags := hclfile.FormatValid(file, text); len(diags) == 0 && !bytes.Equal(formatted, text) {
+		d.inputs.Edited[file], d.formatted[file] = formatted, formatted
+		clear(d.checked)
 	}
 }
 

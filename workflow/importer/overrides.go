@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
 	"ballast/config"
 	"ballast/config/hclfile"
 	"ballast/internal/lists"
@@ -44,10 +46,11 @@ func (im *importer) shortenOverrides(others []*config.Desired) {
 func (im *importer) removeNeedlessNulls(others []*config.Desired) {
 	edits := map[*block][]edit{}
 	for _, b := range im.blocks() {
-		if !im.isEditedLiteralTopic(b) {
+		overrides := hclfile.Overrides(b.Block)
+		if len(overrides) == 0 || !im.isEditedLiteralTopic(b) {
 			continue
 		}
-		outerValues, overrides := hclfile.StatedValues(b.Block), hclfile.Overrides(b.Block)
+		outerValues := hclfile.StatedValues(b.Block)
 		for _, d := range append(slices.Clone(others), im.desired()) {
 			defaults, ambiguous := d.DefaultsOf(b.label())
 			for path, e := range overrides[d.Cluster.Name] {
@@ -76,14 +79,13 @@ func deleteOverride(cluster, path string) edit {
 func deleteOuterValue(path string) edit { return edit{path: path, value: null} }
 
 func (im *importer) isEditedLiteralTopic(b *block) bool {
-	return b.Type == "topic" && im.changed["topic"][b.label()] && isLiteralTopic(b.text)
+	return b.Type == "topic" && im.changed["topic"][b.label()] && isLiteralTopic(b.Block)
 }
 
 // isLiteralTopic reports whether a topic block has only literal values, and no attribute that changes the meaning
 // of others. The path "config" occurs only if the map of configs is computed. A literal map gives paths such as
 // "config.retention.ms".
-func isLiteralTopic(text string) bool {
-	b := parseBlock(text)
+func isLiteralTopic(b *hclsyntax.Block) bool {
 	ofOnBlocks := slices.Collect(maps.Values(hclfile.Overrides(b)))
 	for _, values := range append(ofOnBlocks, hclfile.StatedValues(b)) {
 		for path, e := range values {

@@ -122,7 +122,7 @@ const (
 
 // placementConflicts returns the topics that a plan would move or refuse because of their own rules.
 func (im *importer) placementConflicts() map[string]conflict {
-	loaded := im.load(im.inputs.Cluster, reportContradictions)
+	loaded := im.load(im.inputs.Cluster)
 	if loaded.Desired == nil {
 		return nil
 	}

@@ -134,6 +134,9 @@ func (b *Budget) checkLiteralIndexes(node hclsyntax.Node) {
 		steps = e.Traversal
 	}
 	for i, step := range steps {
+		if earlier, isChecked := step.(checkedIndex); isChecked { // See Unwrap.
+			step = earlier.TraverseIndex
+		}
 		if index, isIndex := step.(hcl.TraverseIndex); isIndex && IsHugeNumber(TextOf(index.Key)) {
 			steps[i] = checkedIndex{TraverseIndex: index, budget: b}
 		}
@@ -161,6 +164,16 @@ func (b *Budget) Meter(root hclsyntax.Node) {
 		}
 		return nil
 	})
+}
+
+// Unwrap removes the wrappers that Meter has put around the operands of one node. The checks of literal indexes stay,
+// because printing a diagnostic can evaluate them.
+func Unwrap(node hclsyntax.Node) {
+	for _, operand := range operands(node) {
+		if metered, isMetered := (*operand).(meteredExpr); isMetered {
+			*operand = metered.Expression
+		}
+	}
 }
 
 // LengthOf returns the length of a node's source text, in bytes.
