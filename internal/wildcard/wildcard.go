@@ -13,7 +13,16 @@ func MatchAny(globs []string, s string) bool {
 
 // Match reports whether a pattern matches the whole text. A * matches any number of
 // characters, and a ? matches one.
-func Match(pattern, s string) bool { return match(pattern, s, literalText) }
+func Match(pattern, s string) bool {
+	// A leading * makes match try each position of the text. Most texts lack what follows it, which is quick to see.
+	if rest, hasStar := strings.CutPrefix(pattern, "*"); hasStar {
+		literal, _, _ := strings.Cut(rest, "*")
+		if literal, _, _ = strings.Cut(literal, "?"); !strings.Contains(s, literal) {
+			return false
+		}
+	}
+	return match(pattern, s, literalText)
+}
 
 // These are the values of match's parameter textHasWildcards.
 const (
