@@ -80,7 +80,9 @@ func (c *Cluster) PrepareStatusRead() status.Source {
 func (c *Cluster) OnWaitForTraffic(from status.Source, show func(*status.Report)) {
 	c.traffic.beforeWait = func(ctx context.Context, snap *state.Snapshot) {
 		from.Cluster = clusterAsRead{Cluster: c.Client, snap: snap}
-		if report, err := status.Read(ctx, from, nil); err == nil { // The full report follows, or else its error.
+		report, err := status.Read(ctx, from, nil) // The full report follows, or else its error.
+		// If a broker is low on space, only the rates show whether the cluster is really healthy.
+		if err == nil && (report.Causes > 0 || len(snap.BrokersLowOnSpace()) == 0) {
 			show(report)
 		}
 	}
