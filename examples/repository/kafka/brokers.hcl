@@ -8,7 +8,7 @@ unmanaged {
   expected = ["*-changelog", "*-repartition"]
 }
 
-# A new block gives its broker a share of the load. To empty a broker, add drain = true.
+# The nightly job fills a new broker, with or without a block. To empty a broker, add drain = true.
 broker "1" { clusters = ["prod"] }
 broker "2" { clusters = ["prod"] }
 broker "3" { clusters = ["prod"] }
