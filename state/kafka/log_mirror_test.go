@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"ballast/state"
 )
 
 // foreignCheckpoint is what a mirror copies from a journal with a far higher epoch.
@@ -83,5 +85,18 @@ func TestAJournalDoesNotDependOnAStaleBootstrapBroker(t *testing.T) {
 		second := lab.lock()
 		require.NoError(lab, second.Append(lab.Context(), []byte("second")))
 		lab.expectRecords(second, "first", "second")
+	})
+}
+
+// Another read can show the leader's death between the failure of a fetch and the decision to retry it.
+func TestAJournalTriesAgainIfItsLeaderIsNoLongerListed(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		l := lab.open()
+		require.NoError(lab, lab.box.StopBroker(3))
+		_, err := lab.client.Metadata(lab.Context(), nil)
+		require.NoError(lab, err)
+		require.Nil(lab, lab.client.brokers.withID(3))
+		require.False(lab, l.isPermanent(&state.NoResponseError{Broker: 3}))
+		require.True(lab, l.isPermanent(&state.NoResponseError{Broker: state.Bootstrap}))
 	})
 }
