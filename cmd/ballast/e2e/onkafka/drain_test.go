@@ -63,7 +63,7 @@ topic "a" {
 	now := s.untilSnapshot("the records of two topics are gone", func(now *state.Snapshot) bool {
 		return now.Topic("b") == nil && now.Topic("a").Size() == state.KnownSize(0)
 	})
-	assert.True(s, now.Topic("c").HasReplicasOn(2), "the drain still runs")
+	assert.Contains(s, now.Topic("c").Partitions[0].Replicas, state.BrokerID(2), "the drain still runs")
 	require.NoError(s, cmd.Wait(), "%s", out)
 	s.Log(out)
 	assert.Contains(s, out.String(), "Broker 2 is empty")
