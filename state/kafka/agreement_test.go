@@ -226,3 +226,28 @@ func TestLeaderChurnAloneDoesNotHoldUpASnapshot(t *testing.T) {
 		assert.Empty(t, snap.Unread)
 	})
 }
+
+func TestASnapshotLacksATopicThatIsDeletedDuringTheRead(t *testing.T) {
+	s := start(t, topics([]string{"a"}, 1))
+	s.InjectFault(sandbox.Fault{Key: metadataKey, Only: asksForAllTopics, Rewrite: func(resp kmsg.Response) {
+		m := resp.(*kmsg.MetadataResponse)
+		deleted := m.Topics[0]
+		deleted.Topic = new("deleted")
+		m.Topics = append(slices.Clip(m.Topics), deleted)
+	}})
+	snap, err := connect(t, s).Snapshot(t.Context())
+	require.NoError(t, err)
+	assert.NotNil(t, snap.Topic("a"))
+	assert.Nil(t, snap.Topic("deleted"))
+	assert.Empty(t, snap.Unread)
+}
+
+func TestASnapshotKeepsATopicThatOnlyOneResponseLacks(t *testing.T) {
+	s := start(t, topics([]string{"a"}, 1))
+	s.InjectFault(sandbox.Fault{Key: kmsg.DescribeConfigs.Int16(), Code: kerr.UnknownTopicOrPartition.Code})
+	snap, err := connect(t, s).Snapshot(t.Context())
+	require.NoError(t, err)
+	assert.NotNil(t, snap.Topic("a"))
+	_, isUnread := snap.FindUnread(state.PartTopicConfig, "a")
+	assert.True(t, isUnread)
+}
