@@ -42,3 +42,13 @@ func TestASlowDraftDoesNotHoldUpTheJob(t *testing.T) {
 	assert.Empty(t, drafts[1].Desired.Topics, "topics read too late")
 	assert.Equal(t, 4, s.unread, "unread commits")
 }
+
+func TestTheCommitAfterUnreadOnesCannotDelete(t *testing.T) {
+	base, head := versionOf(t, `topic "a" {}`, config.Part{}), versionOf(t, `absent_topic "a" {}`, config.Part{})
+	read := func(string, string, config.Part) (*Version, error) { return new(*base), nil }
+	for _, isInTime := range []bool{true, false} {
+		s, err := ReadSkipped(Versions{base}, make([]state.AppliedCommit, 1), head, read, func() bool { return isInTime })
+		require.NoError(t, err)
+		assert.Equal(t, isInTime, s.whyCommitCannotDelete(head.Commit, nil) == "")
+	}
+}

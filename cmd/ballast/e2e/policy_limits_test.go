@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"path/filepath"
 	"testing"
 
@@ -65,6 +66,22 @@ func TestNoLaterMergeReleasesRefusedDeletions(t *testing.T) {
 			assert.NotNil(t, b.box.Snapshot().Topic("b"))
 		})
 	}
+}
+
+func TestCommitsThatAreTooManyToReadReleaseNoDeletion(t *testing.T) {
+	slow.Test(t, "makes 200 commits")
+	b := newBranch(t, policyOf("plan.topics_delete <= 1"))
+	b.commit(policyOf("plan.topics_delete <= 1") + aIsAbsent + bIsAbsent)
+	b.commit(aIsAbsent + bIsAbsent)
+	for i := range 201 {
+		b.commit(aIsAbsent + bIsAbsent + fmt.Sprintf("# %d\n", i))
+	}
+	b.job(exitPartWay, `Conflict: topic "a": it can come from a commit that was not read`)
+	b.job(exitDone, "")
+	assert.Len(t, b.box.Snapshot().Topics, 2)
+
+	b.merge(exitDone, "", "")
+	b.merge(exitDone, "1 topic deleted", aIsAbsent)
 }
 
 func TestAnotherErrorDoesNotHideThatAPolicyRefusesDeletions(t *testing.T) {
