@@ -154,13 +154,14 @@ func reportPostponed(s *session.Session, tasks []*step.Task) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(byBlocker)) {
 		alike := byBlocker[key]
-		why := alike[0].Blocker.Why
-		if alike[0].Blocker.Outage { // It is about another partition, which the sentence must name.
-			why = "of " + alike[0].Blocker.String()
+		blocker := alike[0].Blocker
+		why := blocker.Why
+		if isAboutOtherPartition := blocker.Outage || (blocker.Topic != "" && alike[0].Topic == ""); isAboutOtherPartition {
+			why = "of " + blocker.String()
 		}
 		s.Emit(event.Event{
 			Kind:       event.Deferred,
-			Blockers:   []event.Blocker{*alike[0].Blocker},
+			Blockers:   []event.Blocker{*blocker},
 			Partitions: step.PartitionsOf(alike),
 			Message:    fmt.Sprintf("Postponed: %s, because %s", describeTasks(alike), why),
 		})

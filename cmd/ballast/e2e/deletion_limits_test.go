@@ -54,3 +54,15 @@ func TestARefusedDeletionPutsTheLimitsBack(t *testing.T) {
 	require.NotEmpty(t, b.resetConfigs())
 	b.checkConfig("a", state.RetentionMs, anHour)
 }
+
+func TestAHigherDefaultMinISRWaitsForATopicThatKafkaRefusesToDelete(t *testing.T) {
+	b := newAppliedBranch(t, aWithFactor(3)+defaultsOf(1, "7d"))
+	allowDeletion := b.box.InjectFault(sandbox.Fault{Key: kmsg.DeleteTopics.Int16(), Code: kerr.TopicDeletionDisabled.Code})
+	out := b.merge(exitPartWay, "", aWithFactor(3)+bIsAbsent+defaultsOf(2, "7d"))
+	assert.Contains(t, unwrapped(out), "change of broker_defaults, because of b-0: it is not deleted")
+	b.checkShape(3, 1)
+
+	allowDeletion()
+	b.job(exitDone, "1 topic deleted")
+	b.checkShape(3, 2)
+}
