@@ -7,24 +7,10 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"ballast/cmd/ballast/e2e/internal/hcltext"
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/given"
-)
-
-const (
-	drainOf3       = "broker \"3\" { drain = true }\n"
-	defaultOf2     = `broker_defaults { config = { "min.insync.replicas" = 2 } }`
-	removedDefault = `broker_defaults { config = { "log.message.downconversion.enable" = false } }`
-	readerInRange  = `principal "User:audit" {
-  allow {
-    resources  = ["topic:orders"]
-    operations = ["Describe"]
-    hosts      = ["192.0.2.0/24"]
-  }
-}
-`
-	brokersHave2 = "min.insync.replicas is 1, but the brokers are configured with 2"
 )
 
 // beforeUpgrade gives a cluster the metadata.version of Kafka 3.9, and a min ISR of 2 in the brokers' files.
@@ -47,10 +33,10 @@ func (r *remote) prints(exit int, command, want string) {
 func TestAPlanUsesOnlyWhatTheMetadataVersionAllows(t *testing.T) {
 	t.Parallel()
 	onRemote(t, scene{before: beforeUpgrade}, func(r *remote) {
-		merging(drainOf3)(r)
+		merging(hcltext.DrainOf3)(r)
 		r.succeed("apply -changed")
 		r.succeed(noChanges)
-		r.declareIn("", readerInRange)
+		r.declareIn("", hcltext.ReaderInRange)
 		r.prints(exitError, "plan", "ranges of hosts")
 		upgrading(r)
 		r.succeed(applyAll)
@@ -63,7 +49,7 @@ func TestEveryCommandNoticesALoweredMinISR(t *testing.T) {
 	onRemote(t, scene{before: beforeUpgrade}, func(r *remote) {
 		upgrading(r)
 		for _, command := range []string{noChanges, "status", "drift", "import"} {
-			r.prints(exitDone, command, brokersHave2)
+			r.prints(exitDone, command, hcltext.BrokersHave2)
 		}
 		text := read(filepath.Join(r.dir, ".output", "broker-defaults.hcl"))
 		assert.NotContains(r, text, state.MinISRConfig, "the import declares the lowered value")
@@ -85,9 +71,9 @@ func TestAMergeRestoresALoweredMinISR(t *testing.T) {
 		down   []state.BrokerID
 		want   string
 	}{
-		"the brokers' value": {merged: defaultOf2, want: "2"},
-		"another value":      {merged: strings.Replace(defaultOf2, "2", "3", 1), want: "1"},
-		"writes would fail":  {merged: defaultOf2, down: given.On(4), want: "1"},
+		"the brokers' value": {merged: hcltext.DefaultMinISROf2, want: "2"},
+		"another value":      {merged: strings.Replace(hcltext.DefaultMinISROf2, "2", "3", 1), want: "1"},
+		"writes would fail":  {merged: hcltext.DefaultMinISROf2, down: given.On(4), want: "1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			prepare := func(o *sandbox.Options) {
@@ -115,13 +101,13 @@ func TestNoAdviceKeepsALoweredMinISR(t *testing.T) {
 	t.Parallel()
 	onRemote(t, scene{before: beforeUpgrade}, func(r *remote) {
 		r.declareIn("", "broker_defaults {}")
-		r.perform(steps(merging(strings.Replace(defaultOf2, "2", "3", 1)), upgrading))
+		r.perform(steps(merging(strings.Replace(hcltext.DefaultMinISROf2, "2", "3", 1)), upgrading))
 		review := r.exitsWith(exitError, "plan -base HEAD~").String()
 		assert.Contains(r, unwrapped(review), `= "2"`)
 		assert.NotContains(r, review, "To undo")
 		o := r.exitsWith(exitChanges, "drift")
 		assert.NotContains(r, o.String(), "import -update", "drift advises keeping the value")
-		r.declareIn("", defaultOf2)
+		r.declareIn("", hcltext.DefaultMinISROf2)
 		committing(r)
 		r.succeed("plan -base HEAD~2")
 	})
@@ -131,7 +117,7 @@ func TestAJobDoesNotAdviseKeepingALoweredMinISR(t *testing.T) {
 	t.Parallel()
 	onRemote(t, scene{before: beforeUpgrade}, func(r *remote) {
 		r.declareIn("", "broker_defaults {}")
-		r.perform(steps(merging(strings.Replace(defaultOf2, "2", "3", 1)), upgrading))
+		r.perform(steps(merging(strings.Replace(hcltext.DefaultMinISROf2, "2", "3", 1)), upgrading))
 		const overwrite = "apply -target broker_defaults:min.insync.replicas"
 		out := strings.Join(strings.Fields(r.exitsWith(exitPartWay, "apply -changed").String()), " ")
 		assert.Contains(r, out, "configured with 2")
@@ -145,11 +131,11 @@ func TestAJobDoesNotAdviseKeepingALoweredMinISR(t *testing.T) {
 func TestADefaultThatKafka4HasRemoved(t *testing.T) {
 	t.Parallel()
 	onRemote(t, scene{before: withConfig("orders", "message.downconversion.enable", "true")}, func(r *remote) {
-		r.declareIn("", removedDefault)
+		r.declareIn("", hcltext.RemovedDefault)
 		r.prints(exitDone, "plan", "log.message.downconversion.enable = false, which Kafka 4 does not accept")
 	})
 	onRemote(t, scene{}, func(r *remote) {
-		r.declareIn("", removedDefault)
+		r.declareIn("", hcltext.RemovedDefault)
 		r.prints(exitError, applyAll, `Unknown config "log.message.downconversion.enable"`)
 	})
 }

@@ -17,21 +17,6 @@ import (
 	"ballast/test/wait"
 )
 
-const (
-	drainOf3       = "broker \"3\" { drain = true }\n"
-	defaultOf2     = `broker_defaults { config = { "min.insync.replicas" = 2 } }`
-	removedDefault = `broker_defaults { config = { "log.message.downconversion.enable" = false } }`
-	readerInRange  = `principal "User:audit" {
-  allow {
-    resources  = ["topic:orders"]
-    operations = ["Describe"]
-    hosts      = ["192.0.2.0/24"]
-  }
-}
-`
-	brokersHave2 = "min.insync.replicas is 1, but the brokers are configured with 2"
-)
-
 // The brokers run the newest Kafka, but the cluster starts at the metadata.version of 3.9.
 func TestUpgradeOnRealKafka(t *testing.T) {
 	realkafka.Require(t)
@@ -72,21 +57,21 @@ func TestUpgradeOnRealKafka(t *testing.T) {
 	}})
 	require.NoError(t, err)
 	require.ErrorIs(t, errs[0], kerr.InvalidConfig)
-	declare(readerInRange)
+	declare(hcltext.ReaderInRange)
 	says(exitError, "plan", "ranges of hosts")
-	declare(removedDefault)
+	declare(hcltext.RemovedDefault)
 	says(exitError, "plan", "Unknown config")
-	declare(drainOf3 + "broker_defaults {}")
+	declare(hcltext.DrainOf3 + "broker_defaults {}")
 	s.ballast(exitDone, "apply", "-auto-approve")
 	s.ballast(exitDone, "plan", "-detailed-exitcode")
 	s.ballast(exitDone, "drift")
 
 	s.tool(realkafka.FeatureCommand, "upgrade", "--release-version", "4.4")
 	awaitDefault("1")
-	says(exitDone, "plan", brokersHave2)
-	says(exitDone, "status", brokersHave2)
-	says(exitChanges, "drift", brokersHave2)
-	declare(drainOf3 + readerInRange + defaultOf2)
+	says(exitDone, "plan", hcltext.BrokersHave2)
+	says(exitDone, "status", hcltext.BrokersHave2)
+	says(exitChanges, "drift", hcltext.BrokersHave2)
+	declare(hcltext.DrainOf3 + hcltext.ReaderInRange + hcltext.DefaultMinISROf2)
 	s.ballast(exitDone, "apply", "-auto-approve")
 	s.awaitCordon(3, true)
 	awaitDefault("2")
