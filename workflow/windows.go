@@ -116,7 +116,7 @@ func (r *applyRun) noteIgnoredWindows() {
 // from copying leaves that turn to the next one.
 func (m *mergeRun) noteTurnInWindow(cursor *journal.Cursor, run apply.Result) {
 	open, _ := m.decision.Plan.Apply.Windows.Around(time.Now())
-	hasCopied := !m.ws.Journal.LastRead().Copied.Started.Before(open.Opens)
+	hasCopied := m.ws.Journal.LastRead().Copied.HasStartedSince(open.Opens)
 	if !open.IsZero() && (run.Finished || run.WaitsOnlyForWindow() || hasCopied) {
 		cursor.Window = open.Opens.UTC()
 	}

@@ -137,6 +137,9 @@ type CopyTimes struct {
 	Ended   time.Time `json:"ended,omitzero"`
 }
 
+// HasStartedSince reports whether a copy has started at or after the given time.
+func (c *CopyTimes) HasStartedSince(t time.Time) bool { return !c.Started.Before(t) }
+
 func (c *CopyTimes) add(r Record) {
 	hasCopies := func(moves []plans.Move, dirMoves []plans.LogDirMove) bool {
 		copies := func(m plans.Move) bool { return state.CountWithout(m.After, m.Before) > 0 }

@@ -101,7 +101,7 @@ func (q *QuietHours) isFirstRun() bool {
 	if q.spec.Plan.Scope.IsMerge {
 		return q.spec.WindowOfLastJob.Before(q.open.Opens)
 	}
-	return q.session.Recorded.Copied.Started.Before(q.open.Opens)
+	return !q.session.Recorded.Copied.HasStartedSince(q.open.Opens)
 }
 
 // largestCopies returns the largest waiting copy of each receiving broker, if this run is the first in the open window.
