@@ -52,3 +52,16 @@ func TestTheCommitAfterUnreadOnesCannotDelete(t *testing.T) {
 		assert.Equal(t, isInTime, s.whyCommitCannotDelete(head.Commit, nil) == "")
 	}
 }
+
+func TestAFolderWithErrorsDoesNotHideThatCommitsAreUnread(t *testing.T) {
+	base := versionOf(t, "---\ntopic \"t1\" {}", config.Part{})
+	head := versionOf(t, "---\nabsent_topic \"t1\" {}", config.Part{})
+	for text, canDelete := range map[string]bool{"---\ntopic {": false, "---\ntopic \"t2\" {}": true} {
+		between := versionOf(t, text, config.Part{})
+		read := func(string, string, config.Part) (*Version, error) { return new(*between), nil }
+		commits := make([]state.AppliedCommit, maxSkipped+1)
+		s, err := ReadSkipped(Versions{base}, commits, head, read, func() bool { return true })
+		require.NoError(t, err)
+		assert.Equal(t, canDelete, s.whyCommitCannotDelete(head.Commit, nil) == "", text)
+	}
+}
