@@ -175,10 +175,8 @@ func (c *Client) AwaitAgreement(ctx context.Context, topics []string) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, agreementTimeout)
 	defer cancel()
-	for !c.partitionsAgree(ctx, topics) {
-		if waits.Sleep(ctx, 100*time.Millisecond) != nil {
-			return
-		}
+	if !c.awaitSamePartitions(ctx, topics) {
+		return
 	}
 	for batch := range slices.Chunk(topics, configBatchSize) {
 		live, _, _ := c.liveBrokers(ctx) // After an error, there is no broker to wait for.
@@ -188,6 +186,16 @@ func (c *Client) AwaitAgreement(ctx context.Context, topics []string) {
 			}
 		}
 	}
+}
+
+// awaitSamePartitions waits until partitionsAgree. It returns false if ctx ends first.
+func (c *Client) awaitSamePartitions(ctx context.Context, topics []string) bool {
+	for !c.partitionsAgree(ctx, topics) {
+		if waits.Sleep(ctx, 100*time.Millisecond) != nil {
+			return false
+		}
+	}
+	return true
 }
 
 // partitionsAgree reports whether all live brokers show the same partitions. It skips brokers that
