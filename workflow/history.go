@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ballast/apply/journal"
+	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/planner/plans"
@@ -84,7 +85,11 @@ func (c *Cluster) historyFilter(targets []string) (historyFilter, error) {
 				"Write an address, such as topic.NAME, topic.NAME:SETTING, principal.NAME or broker.ID.")
 		}
 	}
-	expanded, err := c.ws.declarations().ExpandTargets(targets)
+	declared := &config.Desired{}
+	if slices.ContainsFunc(targets, func(target string) bool { return strings.HasPrefix(target, "team.") }) {
+		declared = c.ws.declarations() // This evaluates all files, which no other target needs.
+	}
+	expanded, err := declared.ExpandTargets(targets)
 	if err != nil {
 		return nil, diag.Fail("Invalid -target", "This value cannot be used, because %v", err)
 	}
