@@ -93,3 +93,10 @@ func TestHistoryNamesTheRunsThatCanHideAMatch(t *testing.T) {
 	b.ballast(exitDone, "can hide a match", "history", "-target", "topic.l:partitions")
 	checkSchema(t, schemaOf(t, "history"), "history", b.ballast(exitDone, "cut_runs", "history", "-json", "-target", "topic.l"))
 }
+
+func TestHistorySelectsTheTopicsOfATeam(t *testing.T) {
+	b := newBranch(t, ownerOfA+"\n")
+	b.merge(exitDone, "", ownerOfA+"\n"+newTopic("a2", 2))
+	b.merge(exitDone, "", ownerOfA+"\n"+newTopic("a2", 2)+newTopic("c", 2))
+	assert.Contains(t, b.ballast(exitDone, "1 of 2 runs", "history", "-target", "team.t"), `"a2"`)
+}
