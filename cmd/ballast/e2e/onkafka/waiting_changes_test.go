@@ -23,6 +23,9 @@ const (
 	wasRestored = "somebody has undone it"
 
 	typingDelete, typingYes = true, false
+
+	// awaitLock is for a job right after a broker has stopped. The lock can then still show an earlier run.
+	awaitLock = "-lock-timeout=1m"
 )
 
 func TestChangesThatMustWaitOnRealKafka(t *testing.T) {
@@ -157,7 +160,7 @@ func (s *story) newPartitionsWaitForARestart(b *e2etest.Repository) {
 	b.Ballast(exitDone, "broker 3 is down", "drift")
 
 	b.ReviewLive(exitDone, invoices(6, 3), `Waiting: The new partitions of topic "invoices"`)
-	b.Job(exitPartWay, plans.PartitionsWaitReason)
+	b.Job(exitPartWay, plans.PartitionsWaitReason, awaitLock)
 	s.awaitMetadata("no partition is added", func(now *state.Snapshot) bool {
 		return len(now.Topic("invoices").Partitions) == 3
 	})
@@ -188,7 +191,7 @@ func (s *story) leadersLeaveAStoppedRack(b *e2etest.Repository) {
 	b.Ballast(exitDone, "broker 1 is down", "drift")
 	b.Commit(ledFrom("r3"))
 	job := func() (int, string) {
-		code, out, errOut := b.Runner("apply", b.Dir, "-changed")
+		code, out, errOut := b.Runner("apply", b.Dir, "-changed", awaitLock)
 		return code, out + errOut
 	}
 	code, out := job()
