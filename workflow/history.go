@@ -86,7 +86,7 @@ func (c *Cluster) historyFilter(targets []string) (historyFilter, error) {
 		}
 	}
 	declared := &config.Desired{}
-	if slices.ContainsFunc(targets, func(target string) bool { return strings.HasPrefix(target, "team.") }) {
+	if slices.ContainsFunc(targets, config.NamesWholeTeam) {
 		declared = c.ws.declarations() // This evaluates all files, which no other target needs.
 	}
 	expanded, err := declared.ExpandTargets(targets)
