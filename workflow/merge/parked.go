@@ -38,7 +38,7 @@ const staysParked = conflicts
 // verdicts.
 //
 // An idle job skips the recheck. Its notes may thus still list a conflict that was resolved by hand.
-func (m *Merge) recheck(parked, pending []*change, head *declarations) {
+func (m *Merge) recheck(parked, pending []*change, base, head *declarations) {
 	if m.IsIdle {
 		return
 	}
@@ -69,6 +69,13 @@ func (m *Merge) recheck(parked, pending []*change, head *declarations) {
 		}
 	}
 	m.recheckRules(rules, head)
+	// Somebody may have applied a cancelled rule by hand. New commits can ask for more edits of the same block, such as
+	// other leaders, but those edits have their own changes.
+	if hasNewCommits := m.Cursor.Commit != m.Head.Commit; hasNewCommits {
+		m.recheckRules(lists.Filter(rules, func(c *change) bool {
+			return c.verdict != done && c.Cause == journal.CauseCancelled && base.source(c.Key, c.before) != nil
+		}), base)
+	}
 }
 
 // recheckAbsentPrincipal is recheck for an absent_principal block. The change stays parked while the principal keeps
@@ -93,12 +100,12 @@ func (c *change) isObsolete(head *declarations) bool {
 // recheckRules is recheck for drains and placement rules. They have no single live value, so only a plan shows
 // whether the cluster follows them. A plan traces an edit only to a block, so the edit keeps all rules of that
 // block parked.
-func (m *Merge) recheckRules(rules []*change, head *declarations) {
+func (m *Merge) recheckRules(rules []*change, declared *declarations) {
 	if len(rules) == 0 {
 		return
 	}
 	scope := plans.OnlyKeys(lists.Map(rules, func(c *change) plans.Key { return c.Key }))
-	p := planner.Make(desiredFor(rules, &head.Desired), m.Live, planner.Options{Scope: scope, OnlyEdits: true})
+	p := planner.Make(desiredFor(rules, &declared.Desired), m.Live, planner.Options{Scope: scope, OnlyEdits: true})
 	w := workOf(p)
 	hasError := addressesWithErrors(p)
 	const wholePlan plans.Address = ""

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -357,4 +358,25 @@ func TestANewJournalNeedsItsPermissionsFirst(t *testing.T) {
 	b.write("cluster.hcl", switched)
 	b.commit(grant)
 	b.review(exitDone, "changes the journal block")
+}
+
+func TestANewEditDoesNotKeepACancelledRuleOpen(t *testing.T) {
+	const onOthers, cancelled = "replicas { brokers = [3, 4] }", `Cancelled: topic "a": replicas`
+	for name, isApplied := range map[string]bool{"applied by hand": true, "still cancelled": false} {
+		t.Run(name, func(t *testing.T) {
+			b := newBranch(t, topicA)
+			b.mergeAndCancel(topicWith("a", onOthers))
+			if isApplied {
+				b.apply(exitDone, "", "topic.a:replicas")
+			}
+			follower := b.listsOfA()[0][1]
+			b.commit(topicWith("a", onOthers, fmt.Sprintf("leaders { brokers = [%d] }", max(3, follower))))
+			_, out := b.applyBesideOthers("-changed")
+			assert.Equal(t, !isApplied, strings.Contains(out, cancelled), out)
+			if isApplied {
+				b.checkLeaderOfA(follower)
+				b.checkNothingIsOpen()
+			}
+		})
+	}
 }
